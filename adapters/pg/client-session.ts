@@ -37,7 +37,7 @@ import {
   withCallers,
 } from "./settings/carried-settings.ts";
 import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
-import { isTimeout, isUsageError, toPgError } from "./to-pg-error.ts";
+import { isTimeout, isUsageError, LOST, toPgError } from "./to-pg-error.ts";
 import { withinLimits } from "./waiting/caller.ts";
 
 type Settle = (outcome: RunResult | undefined, error?: Error) => void;
@@ -417,9 +417,11 @@ export class ClientSession implements HoldingClient {
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
 
-  lostState(error: Error, fatal?: Error, endsTransaction = false): void {
+  lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
     // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
     const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
+    // Without an error the pool would offer the client until its end, which may wait for the catalog.
+    if (this.#isReleased && !this.#running) fatal ??= new Error(LOST);
     const report = (): void => this.#listener.lost(fatal, mustBeHeard);
     // The catalog may show the lock only after the loss of other state was reported.
     if (this.#loss && mustBeHeard) nextTick(report);

@@ -55,7 +55,7 @@ export interface HoldingClient {
   /** A write was committed on the reserved connection, or may have been. */
   readonly written: (isDoubtful: boolean) => void;
   /** Called when a session with state is lost. `fatal` is the server's error. */
-  lostState(error: Error, fatal?: Error): void;
+  lostState(error: Error, fatal: Error | undefined): void;
   /** Called between statements, when the session has turned out to have state, or is lost. */
   reconsider(): void;
 }
@@ -298,7 +298,10 @@ export class OwnConnection extends LeaseOwner {
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
     if (!state.isPresent && !mayBeOpen) return this.unreserve();
     // The reservation would report it only after the pool has handed the client out again.
-    if (this.lease?.connection.usable === false) return this.#client.lostState(new Error(LOST));
+    if (this.lease?.connection.usable === false) {
+      const error = new Error(LOST);
+      return this.#client.lostState(error, toFatalError(this.lease.connection.endedBy, error));
+    }
     if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
       const native = { protocol: "unnamed" } as const;
       void state.checkResources((text) => reservation.run<RawRow>({ text, params: [], native }))

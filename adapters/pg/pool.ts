@@ -65,9 +65,10 @@ export class Pool extends pg.Pool {
     // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
     // an idle client that lost its connection, unless that had a lock or a channel.
     this.on("error", (error, client) => {
-      if (this.listenerCount("error") === 1 && client && connectionOf(client)?.mustBeHeard) {
-        throw error;
-      }
+      const connection = client && connectionOf(client);
+      if (!connection || this.listenerCount("error") > 1) return;
+      if (connection.mustBeHeard) throw error;
+      connection.reportLater = () => connection.mustBeHeard && this.emit("error", error, client);
     });
     const Client = clientClass({
       given: () => this.#server ? undefined : this.#membership(),

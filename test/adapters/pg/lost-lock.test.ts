@@ -1,9 +1,11 @@
 /** A lost lock or channel ends a process that has no `error` listener, as with `pg`. No other loss does. */
 
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { Pool } from "../../../adapters/pg/mod.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { ROOT, run } from "../../../scripts/step.ts";
-import { until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { startProxy, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { ground } from "./ground.ts";
 
 const SCHEMA = `
@@ -42,6 +44,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     ["Client", "select take(2)"],
     ["Client", "select take(4)", "begin"],
     ["Pool", "select take(5)"],
+    ["Pool", "create temp table mine ()", "select take(9)"],
     ["Pool", "select pg_advisory_lock(3)"],
   ])("ends the process of a %s after %s", async (args) => {
     expect(await lose(args)).toMatchObject({ code: 1, stderr: expect.stringMatching(/terminat/) });
@@ -54,9 +57,24 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     ["Client", "create temp table mine ()"],
     ["Client", "select pg_try_advisory_lock(7)"],
     ["Client", "listen news", "unlisten news"],
+    ["Pool", "create temp table mine ()", "select enter()"],
     ["Pool", "select pg_advisory_lock(3)", "select pg_advisory_unlock(3)"],
   ])("leaves the process of a %s running after %s", async (args) => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
+  });
+
+  test("takes its idle client out of the pool before the catalog is asked", async () => {
+    await using proxy = await startProxy(at.cluster.primary.port);
+    const endpoints = [{ id: "main", connector: postgres(proxy.via(at.cluster.primary.url())) }];
+    const db = at.holdfast({ endpoints }), pool = new Pool(db).on("error", () => {});
+    for (const text of ["listen news", "select twice(1)"]) await pool.query(text);
+    await proxy.behave({ kind: "blackHole" }, "new");
+    const { accepted } = proxy;
+    await proxy.resetOpen();
+    await until(() => proxy.accepted > accepted, { what: "a connection for the catalog" });
+    await setImmediate();
+    expect(pool.idleCount).toBe(0);
+    await pool.end();
   });
 
   /** The pool's client after `first`, and after a timeout has closed its connection. */
