@@ -182,6 +182,7 @@ export class ClientSession implements HoldingClient {
   }
 
   reconsider(): void {
+    if (this.own.possibleLoss && !this.#running && !this.#isReleased) this.#listener.mayHaveLost();
     if (this.#running || this.#loss || this.#cancel.signal.aborted) return;
     this.own.settle(false);
     if (this.idle() === "remove") this.#listener.leavePool();
@@ -420,8 +421,8 @@ export class ClientSession implements HoldingClient {
   lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
     // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
     const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
-    // Without an error the pool would offer the client until its end, which may wait for the catalog.
-    if (this.#isReleased && !this.#running) fatal ??= new Error(LOST);
+    // Without an error, the pool and the lock's holder would learn of it at the end, which may wait for the catalog.
+    if ((this.#isReleased || mustBeHeard) && !this.#running) fatal ??= new Error(LOST);
     const report = (): void => this.#listener.lost(fatal, mustBeHeard);
     // The catalog may show the lock only after the loss of other state was reported.
     if (this.#loss && mustBeHeard) nextTick(report);

@@ -67,6 +67,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   request: ClientGroup["request"];
   /** Removes the idle client from its pool. The pool assigns this function. */
   leavePool: () => void = () => {};
+  /** Fills `listenersAtLoss`. The pool assigns this function. */
+  mayHaveLost: () => void = () => {};
+  /** The client's `error` listeners when it was checked out and lost its connection: those that `pg` would have called. */
+  listenersAtLoss: ReturnType<EventEmitter["listeners"]> = [];
   /** Called if it turns out only after the end that the client has lost state. */
   reportLater: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */

@@ -274,7 +274,7 @@ export class OwnConnection extends LeaseOwner {
     if (this.lease !== undefined) this.state.noteRun(needs);
     else if (this.#sent && this.#takes === "socket") {
       this.mayHaveLost(needs.names, new Error(LOST));
-      if (hasSucceeded && !this.#isEnded) this.#watching = this.#watchLoss(needs.runsCode);
+      if (hasSucceeded && !this.#isEnded) this.#watching = this.#watchLoss();
     }
     this.#sent = this.running = undefined;
     this.isBusy = false;
@@ -298,7 +298,7 @@ export class OwnConnection extends LeaseOwner {
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
     if (!state.isPresent && !mayBeOpen) return this.unreserve();
     // The reservation would report it only after the pool has handed the client out again.
-    if (this.lease?.connection.usable === false) {
+    if (this.lease?.connection.usable === false && state.isPresent) {
       const error = new Error(LOST);
       return this.#client.lostState(error, toFatalError(this.lease.connection.endedBy, error));
     }
@@ -328,7 +328,7 @@ export class OwnConnection extends LeaseOwner {
       this.mayHaveLost([...state.unchecked], error, fatal);
       // A retry asks by itself, and the question would wake a database that has just gone to sleep.
       const asks = state.hasUncheckedCalls || !this.isBusy && !endpoint.connector.scalesToZero;
-      if (asks) this.#watching = this.#watchLoss(state.hasUncheckedCalls);
+      if (asks) this.#watching = this.#watchLoss();
     }
     // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
     const isUndone = running?.isPlainRead || this.applied.isOnSession;
@@ -419,14 +419,14 @@ export class OwnConnection extends LeaseOwner {
   }
 
   /** Tells the client of a lost lock or channel, which no later statement may be there to report. */
-  async #watchLoss(persists: boolean): Promise<void> {
+  async #watchLoss(): Promise<void> {
     const { session, catalog } = this.#group, { possibleLoss: loss, isBusy } = this;
     await sleep(0, undefined, { ref: false });
     while (loss && this.possibleLoss && !session.client.closed) {
       const effects = await catalog.lookUp(loss.names);
       // During a statement the cause may be a timeout, for which other state raises no `error` event.
       if (!isBusy || effects?.locks) this.#judge(loss, effects);
-      if (effects || !persists) return;
+      if (effects !== undefined) return;
       await sleep(RETRY_MS, undefined, { ref: false });
     }
   }

@@ -67,7 +67,8 @@ export class Pool extends pg.Pool {
     this.on("error", (error, client) => {
       const connection = client && connectionOf(client);
       if (!connection || this.listenerCount("error") > 1) return;
-      if (connection.mustBeHeard) throw error;
+      for (const listener of connection.listenersAtLoss) listener.call(client, error);
+      if (connection.mustBeHeard && connection.listenersAtLoss.length === 0) throw error;
       connection.reportLater = () => connection.mustBeHeard && this.emit("error", error, client);
     });
     const Client = clientClass({
@@ -150,6 +151,7 @@ export class Pool extends pg.Pool {
       if (connection === undefined) return;
       this.#connections.add(connection.once("end", () => this.#connections.delete(connection)));
       connection.freePlace = () => checkouts.freePlace(client);
+      connection.mayHaveLost = () => connection.listenersAtLoss = client.listeners("error");
       // A client's last statement may finish after the client's release, too late for the `release` listener below to
       // remove the client. `leavePool` lets the client remove itself.
       connection.leavePool = () => {
@@ -159,10 +161,11 @@ export class Pool extends pg.Pool {
     });
     group.hasConnectHook = () =>
       this.listenerCount("connect") > 1 || this.options.onConnect !== undefined;
-    this.prependListener(
-      "acquire",
-      (client: PoolClient) => connectionOf(client)?.membership.session.acquire(),
-    );
+    this.prependListener("acquire", (client: PoolClient) => {
+      const connection = connectionOf(client);
+      connection?.membership.session.acquire();
+      if (connection?.listenersAtLoss.length) connection.listenersAtLoss = [];
+    });
     this.prependListener("release", (error: unknown, client: PoolClient) => {
       checkouts.released(client);
       const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";

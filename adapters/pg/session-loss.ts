@@ -22,6 +22,8 @@ export interface SessionListener {
   wantsNotices(): boolean;
   /** Called when the server session is lost. `fatal` is the server's error, if it arrived between statements. */
   lost(fatal: Error | undefined, mustBeHeard: boolean): void;
+  /** Called when a checked-out client has lost its connection, and `lost` may follow after its release. */
+  mayHaveLost(): void;
   /** Removes the idle client from its pool. */
   leavePool(): void;
   /** Called when the session is lost with its BEGIN. */

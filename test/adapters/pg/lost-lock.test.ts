@@ -1,8 +1,9 @@
 /** A lost lock or channel ends a process that has no `error` listener, as with `pg`. No other loss does. */
 
+import { once } from "node:events";
 import { setImmediate } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { Client, Pool } from "../../../adapters/pg/mod.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { ROOT, run } from "../../../scripts/step.ts";
 import { startProxy, until, whyNoCluster } from "../../support/cluster/mod.ts";
@@ -13,6 +14,7 @@ create function take(k int) returns bool language sql as $$ select pg_try_adviso
 create function job() returns bool language sql as $$ select pg_advisory_lock(6); select pg_advisory_unlock(6) $$;
 create function twice(n int) returns int language sql as $$ select 2 * n $$;
 create function wait_for(k int) returns void language sql as $$ select pg_advisory_lock(k) $$;
+create view taking as select take(10);
 create function enter() returns text language sql as $$ select set_config('app.tenant', 'north', false) $$;
 select pg_advisory_lock(7)`;
 
@@ -63,16 +65,56 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
   });
 
+  /** A holdfast client, and an outage that has begun when `cut()` resolves: a new connection gets no answer. */
+  async function behindProxy() {
+    const proxy = await startProxy(at.cluster.primary.port);
+    onTestFinished(() => proxy.close());
+    const connector = postgres(proxy.via(at.cluster.primary.url()));
+    const cut = async () => {
+      await proxy.behave({ kind: "blackHole" }, "new");
+      const { accepted } = proxy;
+      await proxy.resetOpen();
+      await until(() => proxy.accepted > accepted, { what: "a connection for the catalog" });
+      await setImmediate();
+    };
+    const mend = () => proxy.behave({ kind: "pass" }, "new").then(() => proxy.resetOpen());
+    return { db: at.holdfast({ endpoints: [{ id: "main", connector }] }), cut, mend };
+  }
+
+  test("with a known lock is reported before the catalog is asked", async () => {
+    const { db, cut } = await behindProxy(), heard = vi.fn<() => void>();
+    const client = await new Client(db).on("error", heard).connect();
+    for (const text of ["listen news", "select twice(1)"]) await client.query(text);
+    await cut();
+    expect(heard).toHaveBeenCalled();
+  });
+
+  test("with a view's lock is reported after an outage that outlasts a catalog query", async () => {
+    const { db, cut, mend } = await behindProxy();
+    const client = await new Client(db).on("error", () => {}).connect();
+    const reported = once(client, "error");
+    await client.query("select * from taking");
+    await cut();
+    await expect(db.query("select 1", [], { timeoutMs: 2_500 })).rejects.toBeInstanceOf(Error);
+    await mend();
+    expect(await reported).toMatchObject([{ message: expect.stringMatching(/terminat/) }]);
+  });
+
+  test("is reported to the listener that its client had before the release", async () => {
+    const { db, cut, mend } = await behindProxy(), pool = new Pool(db), heard = vi.fn<() => void>();
+    const client = (await pool.connect()).on("error", heard);
+    await client.query("select take(11)");
+    await cut();
+    client.off("error", heard).release();
+    await mend();
+    await until(() => heard.mock.calls.length > 0, { what: "an error event" });
+    expect(heard).toHaveBeenCalledWith(expect.any(Error));
+  });
+
   test("takes its idle client out of the pool before the catalog is asked", async () => {
-    await using proxy = await startProxy(at.cluster.primary.port);
-    const endpoints = [{ id: "main", connector: postgres(proxy.via(at.cluster.primary.url())) }];
-    const db = at.holdfast({ endpoints }), pool = new Pool(db).on("error", () => {});
+    const { db, cut } = await behindProxy(), pool = new Pool(db).on("error", () => {});
     for (const text of ["listen news", "select twice(1)"]) await pool.query(text);
-    await proxy.behave({ kind: "blackHole" }, "new");
-    const { accepted } = proxy;
-    await proxy.resetOpen();
-    await until(() => proxy.accepted > accepted, { what: "a connection for the catalog" });
-    await setImmediate();
+    await cut();
     expect(pool.idleCount).toBe(0);
     await pool.end();
   });
