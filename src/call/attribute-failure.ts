@@ -39,11 +39,11 @@ export function attributeFailure(
   if (outcome.scope === "endpoint") {
     recordFailedRequest(endpoint, failure);
     const secrets = secretsOf(operation);
-    const said = saidBy(failure, secrets);
+    const fields = saidBy(failure, secrets);
     recordError(endpoint, {
       kind: outcome.kind,
       message: failure ? redact(failure, secrets) : message,
-      said,
+      fields,
     });
   } else if (outcome.scope === "statement") endpoint.lastError = undefined;
   // A new client has no other sign that this endpoint was the primary, and is worth waiting for.

@@ -50,9 +50,9 @@ export function toError(
   const { outcome, failure } = failed;
   const reported = failed.earlier ?? failure;
   if (reported !== undefined) operation.native?.onFailure?.(reported);
-  const said = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
+  const message = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
   const queryError = (facts: ErrorFacts) =>
-    new QueryError(said, failure?.code, reportOf(failure, operation), facts);
+    new QueryError(message, failure?.code, reportOf(failure, operation), facts);
   const executed = executedAfterAll(operation, outcome.executed);
   const plain: ErrorFacts = {
     executed,
@@ -80,7 +80,7 @@ export function toError(
   }`;
   // The endpoint is another holdfast (`remote`): its message already has all of this.
   const worded = (text: string): string =>
-    outcome.relayed === undefined ? text : `${said} (by way of endpoint "${endpoint.id}")`;
+    outcome.relayed === undefined ? text : `${message} (by way of endpoint "${endpoint.id}")`;
   if (executed === "unknown" && operation.safety === "write" && outcome.kind !== "aborted") {
     // The database answered this attempt with an error: it becomes the cause, with its constraint and report.
     const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
@@ -89,7 +89,7 @@ export function toError(
     const answer = isAnswer ? queryError(facts) : undefined;
     const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
     return new AmbiguousWriteError(
-      worded(`${said} ${where}, ${more}`),
+      worded(`${message} ${where}, ${more}`),
       { ...facts, cause: cause === undefined ? answer : cause },
     );
   }
@@ -99,22 +99,22 @@ export function toError(
       return queryError(facts);
     case "conflict":
       return new ConflictError(
-        worded(`${said}; nothing of it was kept: run the whole transaction again`),
+        worded(`${message}; nothing of it was kept: run the whole transaction again`),
         failure?.code,
         facts,
       );
     case "unreplicated":
       return new UnreplicatedWriteError(
         worded(
-          `Committed ${where}, but no synchronous replica confirmed it (${said}): a failover may lose it`,
+          `Committed ${where}, but no synchronous replica confirmed it (${message}): a failover may lose it`,
         ),
         facts,
       );
     case "aborted":
       return new AbortedError(
         outcome.executed === "no"
-          ? `${said} while the call waited for a connection ${where}`
-          : `${said} while the statement ran ${where}`,
+          ? `${message} while the call waited for a connection ${where}`
+          : `${message} while the statement ran ${where}`,
         facts,
       );
     case "exhausted": {
@@ -124,18 +124,18 @@ export function toError(
         : isOurs
         ? ". Allow more connections (pool.max), or send less at once"
         : "";
-      const text = `${said.replace(/\.$/, "")}; the statement did not run${advice}`;
+      const text = `${message.replace(/\.$/, "")}; the statement did not run${advice}`;
       return new ExhaustedError(worded(text), facts);
     }
     case "timeout": {
-      const usage = failure === undefined ? ` (${said})` : "";
+      const usage = failure === undefined ? ` (${message})` : "";
       return new DeadlineError(
         worded(
           outcome.executed === "no"
             ? `The deadline of ${
               Math.round(operation.timeoutMs)
             } ms passed while the call waited for a connection ${where}${usage}`
-            : `${said} ${where}. ${MORE_TIME}`,
+            : `${message} ${where}. ${MORE_TIME}`,
         ),
         operation.timeoutMs,
         facts,
@@ -153,7 +153,7 @@ export function toError(
     case "misconfigured":
   }
   // Advice follows the first sentence, and stays at the end.
-  const text = said.replace(
+  const text = message.replace(
     /(?=\. [A-Z])|$/,
     () => ` ${where}; no further attempt, because ${because}`,
   );
@@ -259,9 +259,9 @@ export function describeEndpoints(client: CallClient, members: readonly Member[]
     const { endpoint: { id }, role, draining } = member;
     const error = lastErrorOfMember(client, member);
     const at = error || role === "unknown" ? atAddress(client.endpoints.get(id)) : "";
-    const said = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
-    length += said.length;
-    return `${id} (${role}${at}${draining ? ", draining" : ""}${said})`;
+    const reason = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
+    length += reason.length;
+    return `${id} (${role}${at}${draining ? ", draining" : ""}${reason})`;
   }).join(", ");
 }
 

@@ -41,10 +41,10 @@ export function explained(client: ExactlyOnceClient, error: unknown): unknown {
 export function explainedBeside(client: ExactlyOnceClient, error: unknown): unknown {
   if (!isQueryError(error)) return error;
   // The message names the table of a missing column only for a column that is written to.
-  const said = error.sqlState === "42703"
+  const text = error.sqlState === "42703"
     ? /of relation "([^"]+)"/.exec(error.message)?.[1] ?? ""
     : error.message;
-  return names(client.settings.tokens.table, said) ? explained(client, error) : error;
+  return names(client.settings.tokens.table, text) ? explained(client, error) : error;
 }
 
 /**

@@ -83,8 +83,8 @@ export function promotionPlan(
       refuseIf(whyNotYet?.());
       if (thrown instanceof HoldfastError) throw thrown;
       scope.keep(probe(scope, to));
-      const said = thrown instanceof Failure ? thrown.message : String(thrown);
-      throw failed(`Endpoint "${to.id}" could not be promoted: ${said}`);
+      const message = thrown instanceof Failure ? thrown.message : String(thrown);
+      throw failed(`Endpoint "${to.id}" could not be promoted: ${message}`);
     } finally {
       connection?.destroy();
     }

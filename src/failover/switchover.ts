@@ -112,8 +112,8 @@ async function demote(
       );
       return;
     } catch (error) {
-      const said = messageOf(error);
-      because = `the demote hook failed (${said}); ${because}`;
+      const message = messageOf(error);
+      because = `the demote hook failed (${message}); ${because}`;
     }
   }
   emitFailover(client, from.id, to.id, { phase: "step", step: "demote", promoted: true, because });

@@ -14,7 +14,7 @@ import type { LastError } from "../topology/state.ts";
 
 /** An error with what the database or the network reported. */
 export interface ReportedError extends LastError {
-  readonly said: ReportedErrorFields;
+  readonly fields: ReportedErrorFields;
 }
 
 /** Records an error that the endpoint has now. */
@@ -43,12 +43,12 @@ export function lastErrorOf(endpoint: HealthEndpoint | undefined): LastError | u
 }
 
 export function saidOf(error: LastError | undefined): ReportedErrorFields {
-  return (error as ReportedError | undefined)?.said ?? {};
+  return (error as ReportedError | undefined)?.fields ?? {};
 }
 
 /** Whether the error is about this client's credentials or TLS settings. The server may serve all others. */
 export function isLoginError(error: LastError | undefined): boolean {
-  return error !== undefined && "said" in error &&
+  return error !== undefined && "fields" in error &&
     (error.kind === "misconfigured" || saidOf(error).networkCode === CREDENTIALS_FAILED);
 }
 

@@ -152,8 +152,8 @@ export class AlertDelivery<T = AlertChange> implements Deliveries {
  * The sink's own error message. That of `fetch` contains the address, which often holds a token.
  */
 function describeFailure(reason: unknown): string {
-  const said = reason instanceof Error ? `${reason.name}: ${reason.message}` : typeof reason;
-  return said.replace(NOT_SHOWN, "(not shown)").slice(0, MAX_WHY_LENGTH);
+  const message = reason instanceof Error ? `${reason.name}: ${reason.message}` : typeof reason;
+  return message.replace(NOT_SHOWN, "(not shown)").slice(0, MAX_WHY_LENGTH);
 }
 
 /** URLs, and secrets in the form of Standard Webhooks. */

@@ -45,10 +45,10 @@ export function readSession(options: SessionOptions): ReadSession {
     // made when an endpoint fails, which would be too late to report it.
     waitUntil(Promise.resolve());
   } catch (cause) {
-    const said = messageOf(cause);
+    const message = messageOf(cause);
     throw new UsageError(
       `waitUntil does not work as it was given (${
-        said.slice(0, MAX_SAID)
+        message.slice(0, MAX_QUOTED_LENGTH)
       }). Give the context itself, ` +
         "db.session({ ctx }), or wrap the call: db.session({ waitUntil: (work) => ctx.waitUntil(work) })",
       { cause },
@@ -68,4 +68,4 @@ function isContext(options: object | null): boolean {
 }
 
 /** The longest part of the runtime's message that is quoted (our choice). */
-const MAX_SAID = 60;
+const MAX_QUOTED_LENGTH = 60;

@@ -32,10 +32,10 @@ export function saidBy(
 export function causeOf(failure: Failure | undefined, secrets?: Secrets): Error | undefined {
   if (failure === undefined) return undefined;
   const message = redact(failure, secrets);
-  const said = saidBy(failure, secrets);
-  return said.sqlState === undefined
+  const fields = saidBy(failure, secrets);
+  return fields.sqlState === undefined
     ? Object.assign(new Error(message), { code: failure.code })
-    : new QueryError(message, said.sqlState, {}, said);
+    : new QueryError(message, fields.sqlState, {}, fields);
 }
 
 /** The details of an error, for another error that replaces it. */

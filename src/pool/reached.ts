@@ -16,7 +16,7 @@ interface ReachedEndpoint {
   readonly pool: { readonly counts: PoolCounts };
   readonly lastError: {
     readonly kind: string;
-    readonly said?: { networkCode?: string | undefined };
+    readonly fields?: { networkCode?: string | undefined };
   } | undefined;
 }
 
@@ -56,5 +56,5 @@ export function isWaking(endpoint: ReachedEndpoint): boolean {
 export function isReached(
   { pool, lastError }: ReachedEndpoint,
 ): boolean {
-  return pool.counts.wasReached || lastError?.said?.networkCode === "SILENT";
+  return pool.counts.wasReached || lastError?.fields?.networkCode === "SILENT";
 }

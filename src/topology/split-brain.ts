@@ -27,11 +27,11 @@ const SILENT_AFTER = 2;
 export function isRepeatedPrimaryClaim(
   { endpoints, runtime, settings }: TopologyClient,
   endpoint: TopologyEndpoint,
-  said: RoleReport,
+  report: RoleReport,
 ): boolean {
   const { member } = endpoint;
-  if (said.role !== "primary" || member.role !== "outdated") return false;
-  if (said.generation !== undefined || member.generation !== undefined) return false;
+  if (report.role !== "primary" || member.role !== "outdated") return false;
+  if (report.generation !== undefined || member.generation !== undefined) return false;
   const heardSince = runtime.clock.now() - SILENT_AFTER * settings.probe.intervalMs;
   return [...endpoints.values()].some((one) => {
     return one !== endpoint && one.member.role === "primary" &&

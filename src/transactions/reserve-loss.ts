@@ -60,8 +60,8 @@ export function diedIdle(endpoint: HealthEndpoint, endedBy: Failure | undefined)
   const message =
     `The connection reserved on endpoint "${endpoint.id}" was lost while nothing ran on it` +
     `${cause ? ` (${cause.message})` : ""}: ${UNDONE}. Reserve another one`;
-  const said = { ...saidBy(endedBy), cause, kind: "disconnected" } as const;
-  return (executed) => new UnavailableError(message, { ...facts(endpoint, executed), ...said });
+  const fields = { ...saidBy(endedBy), cause, kind: "disconnected" } as const;
+  return (executed) => new UnavailableError(message, { ...facts(endpoint, executed), ...fields });
 }
 
 /** A read lost its connection, and its second copy was refused because it writes. */

@@ -93,20 +93,20 @@ function fromJson(json: Json, makers: Makers): unknown {
   const tag = json[TAG];
   if (tag === undefined) return fromEntries(json, makers);
   const is = json["is"] ?? null;
-  const said = typeof is === "string" ? is : "";
+  const text = typeof is === "string" ? is : "";
   switch (tag as string) {
     case "number":
       return Number(is);
     case "bigint":
-      return BigInt(said);
+      return BigInt(text);
     case "undefined":
       return undefined;
     case "date":
       return makers.dateOf(Number(is ?? Number.NaN));
     case "bytes":
-      return bytesOf(said);
+      return bytesOf(text);
     case "buffer":
-      return makers.bufferOf(bytesOf(said));
+      return makers.bufferOf(bytesOf(text));
     case "object":
       return fromEntries(is as { readonly [key: string]: Json }, makers);
     default:

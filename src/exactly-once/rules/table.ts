@@ -157,8 +157,8 @@ export function tokenTexts(dialect: Dialect, table: string): TokenTexts {
  * Whether an error's message about a missing table or a violated key names this table, and not
  * `my_${table}`.
  */
-export function names(table: string, said: string): boolean {
-  return new RegExp(`(?<!\\w)${ownName(table)}(?:_pkey)?(?!\\w)`).test(said);
+export function names(table: string, message: string): boolean {
+  return new RegExp(`(?<!\\w)${ownName(table)}(?:_pkey)?(?!\\w)`).test(message);
 }
 
 /** Whether the table that an error names is this one. */

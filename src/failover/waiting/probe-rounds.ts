@@ -154,13 +154,13 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
       subrequests.count++;
       subrequests.inRound++;
     }
-    const heard = (found: ProbeResult): void => {
+    const onProbed = (found: ProbeResult): void => {
       if (found.report !== undefined) admitNews(client, endpoint);
     };
-    scope.keep((maySpend ? probeOnNewSession : probe)(scope, endpoint).then(heard));
+    scope.keep((maySpend ? probeOnNewSession : probe)(scope, endpoint).then(onProbed));
     const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
     const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
-    if (overtaking !== undefined) scope.keep(overtaking.then(heard));
+    if (overtaking !== undefined) scope.keep(overtaking.then(onProbed));
   }
 }
 

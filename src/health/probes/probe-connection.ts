@@ -97,8 +97,8 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     const isNews = !scope.over && endpoint.answeredAt <= startedAt;
     if (isNews) {
       recordFailedRequest(endpoint, failure);
-      const said = saidBy(failure);
-      recordError(endpoint, { kind, message: redact(failure), said });
+      const fields = saidBy(failure);
+      recordError(endpoint, { kind, message: redact(failure), fields });
     }
     const answered = failure.origin === "server" && kind !== "unavailable" &&
       kind !== "disconnected";
@@ -127,7 +127,7 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
   else {recordError(endpoint, {
       kind: "misconfigured",
       message: redact(failure),
-      said: { networkCode: CREDENTIALS_FAILED },
+      fields: { networkCode: CREDENTIALS_FAILED },
     });}
   return { alive: true, report };
 }

@@ -59,8 +59,8 @@ export function recordReporter(
 
 /** About how many processes there are. */
 export function size({ reporters, isolates }: Fleet, now: number): number {
-  const heard = reporters.filter(({ prober, at }) => !prober && now - at <= COVER_MS).length;
-  return Math.max(heard, reporterCountAt(isolates, now));
+  const recentCount = reporters.filter(({ prober, at }) => !prober && now - at <= COVER_MS).length;
+  return Math.max(recentCount, reporterCountAt(isolates, now));
 }
 
 /** The time over which the fleet spreads one report of each process. */

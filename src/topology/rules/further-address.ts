@@ -62,15 +62,15 @@ function rankOf({ endpoint: { role }, trend }: Member): number {
 }
 
 /** The member after its report. It gets no reads from an old primary or a restored backup. */
-export function asFurtherAddress(topology: Topology, heard: Member, report: RoleReport): Member {
+export function asFurtherAddress(topology: Topology, updated: Member, report: RoleReport): Member {
   const { generation, followers = 0, transactions = 0 } = report;
   const epoch = generationOf(topology);
   const { lastPrimary } = topology;
   const isOutdone = lastPrimary !== undefined &&
-    lastPrimary.writableAt > (heard.trend?.steadySince ?? Infinity) &&
+    lastPrimary.writableAt > (updated.trend?.steadySince ?? Infinity) &&
     (followers - (lastPrimary.report.followers ?? 0) ||
         transactions - (lastPrimary.report.transactions ?? 0)) < 0;
   const isOut = generation !== undefined &&
     (generation < epoch || (generation > epoch && isOutdone));
-  return isOut ? { ...heard, role: "outdated", claim: undefined } : asPlainReplica(heard);
+  return isOut ? { ...updated, role: "outdated", claim: undefined } : asPlainReplica(updated);
 }

@@ -49,60 +49,62 @@ const FAR_MS = 10_000;
 export function asReplica(
   topology: Topology,
   member: Member,
-  said: RoleReport,
+  report: RoleReport,
   now: number,
 ): Member {
   const { epoch, generations } = topology;
-  const isStill = said.receivedPosition === member.said?.report.receivedPosition;
-  const heard: Member = {
+  const isStill = report.receivedPosition === member.said?.report.receivedPosition;
+  const updated: Member = {
     ...member,
-    timeline: newestOf(member, said),
+    timeline: newestOf(member, report),
     rightSince: undefined,
     presumption: undefined,
     stillSince: isStill ? member.stillSince ?? now : now,
     confirmedAt: now,
-    said: { report: said, at: now },
+    said: { report, at: now },
     claim: undefined,
     absence: undefined,
   };
-  const mayPresume = said.timeline === undefined && said.receivedPosition !== undefined &&
+  const mayPresume = report.timeline === undefined && report.receivedPosition !== undefined &&
     (member.said === undefined || isPresumed(member, epoch));
   if (generations !== true) {
     const presumption = mayPresume ? { epoch: undefined, since: now } : undefined;
-    return { ...heard, role: "replica", presumption };
+    return { ...updated, role: "replica", presumption };
   }
   // The timeline is kept, because later reports may tell less.
-  const timeline = heard.timeline && Math.max(heard.timeline, epoch);
-  const proven: Member = { ...heard, role: "replica", timeline };
-  if ((said.replayedTimeline ?? -1) >= epoch) return proven;
+  const timeline = updated.timeline && Math.max(updated.timeline, epoch);
+  const proven: Member = { ...updated, role: "replica", timeline };
+  if ((report.replayedTimeline ?? -1) >= epoch) return proven;
   if (member.role !== "outdated") {
-    if (!isBehind(heard, epoch)) return { ...heard, role: "replica" };
-    const verdict = mayPresume && judgePresumed(topology, member, said, now);
+    if (!isBehind(updated, epoch)) return { ...updated, role: "replica" };
+    const verdict = mayPresume && judgePresumed(topology, member, report, now);
     if (verdict === true) return proven;
     return verdict === false
-      ? { ...heard, role: "outdated" }
-      : { ...heard, role: "replica", presumption: verdict };
+      ? { ...updated, role: "outdated" }
+      : { ...updated, role: "replica", presumption: verdict };
   }
-  if (said.receiving !== true) return heard;
-  if (said.timeline !== undefined) {
-    if (said.timeline < epoch) return heard;
+  if (report.receiving !== true) return updated;
+  if (report.timeline !== undefined) {
+    if (report.timeline < epoch) return updated;
     // A replica that never was a primary has written nothing of its own.
     if (member.generation === undefined) return proven;
   }
   // The first position has nothing to be compared with.
-  if (isUnproven(heard) && !isUnproven(member)) return { ...heard, rightSince: now };
-  const follows = said.timeline !== undefined || followsByPosition(topology, member, said, now);
-  if (follows === undefined) return { ...heard, rightSince: member.rightSince };
-  if (!follows) return heard;
-  const rightSince = member.rightSince ?? now;
-  return now - rightSince >= SURE_AFTER_MS ? proven : { ...heard, rightSince };
+  if (isUnproven(updated) && !isUnproven(member)) return { ...updated, rightSince: now };
+  const follows = report.timeline !== undefined || followsByPosition(topology, member, report, now);
+  if (follows === undefined) return { ...updated, rightSince: member.rightSince };
+  if (!follows) return updated;
+  const followingSince = member.rightSince ?? now;
+  return now - followingSince >= SURE_AFTER_MS
+    ? proven
+    : { ...updated, rightSince: followingSince };
 }
 
 /** Whether a replica that has served so far follows the primary; a presumption: nothing shows it yet. */
 function judgePresumed(
   topology: Topology,
   member: Member,
-  said: RoleReport,
+  report: RoleReport,
   now: number,
 ): boolean | AssumedLineage {
   const { epoch } = topology;
@@ -116,14 +118,16 @@ function judgePresumed(
   if (hasRival || primary.claim?.wasReplica === true) return false;
 
   const { position, forkedAt = -1, followers, reportedAt = NaN } = primary.said.report;
-  const { receivedPosition = 0, replicatedAt = -Infinity, receiving } = said;
-  const last = member.said?.report ?? said;
+  const { receivedPosition = 0, replicatedAt = -Infinity, receiving } = report;
+  const last = member.said?.report ?? report;
   const before = last.receivedPosition ?? 0;
   // A primary that has not answered since the replica's last report may be dead.
   const isBetween = primary.said.at >= (member.said?.at ?? -Infinity);
   const isCutOff = receiving === last.receiving && (receiving === false || followers === 0);
   if (isCutOff) return isBetween ? false : { epoch, since };
-  if (receivedPosition === position || keepsPace(member, said, primary, now) === true) return true;
+  if (receivedPosition === position || keepsPace(member, report, primary, now) === true) {
+    return true;
+  }
   if (isBetween && before > position && now - since >= IN_TRANSIT_MS) return false;
   if (receivedPosition > position) return { epoch, since };
 
@@ -183,7 +187,7 @@ function isUnproven({ role, said }: Member): boolean {
 function followsByPosition(
   topology: Topology,
   member: Member,
-  said: RoleReport,
+  report: RoleReport,
   now: number,
 ): boolean | undefined {
   const sources = comparedWith(topology, member).filter((one) => one.said?.report.followers !== 0);
@@ -194,10 +198,10 @@ function followsByPosition(
   if (primary === undefined || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
     return false;
   }
-  const follows = keepsPace(member, said, primary, now);
+  const follows = keepsPace(member, report, primary, now);
   const mayFollowOther = sources.some((one) =>
     isOtherServer(one, primary) &&
-    keepsPace(member, said, one, now) !== false
+    keepsPace(member, report, one, now) !== false
   );
   return follows === true && mayFollowOther ? undefined : follows;
 }

@@ -142,9 +142,9 @@ function withLonePrimary(
 function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topology {
   switch (event.type) {
     case "reported": {
-      const { id, report: said } = event;
+      const { id, report } = event;
       return decideClaims(
-        applyReport(withSystem(topology, id, said.system, said.role), id, said, now),
+        applyReport(withSystem(topology, id, report.system, report.role), id, report, now),
         now,
       );
     }
@@ -173,25 +173,25 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
   }
 }
 
-function applyReport(topology: Topology, id: string, said: RoleReport, now: number): Topology {
+function applyReport(topology: Topology, id: string, report: RoleReport, now: number): Topology {
   const before = findMember(topology, id);
   if (before === undefined) return topology;
-  const reported = withReport(before, said, now);
+  const reported = withReport(before, report, now);
   const member: Member = { ...before, trend: reported.trend };
   const isOther = isForeign(topology, member);
-  if (said.role === "replica" && !isOther) {
-    return updateMember(topology, id, () => applyReplicaReport(topology, member, said, now));
+  if (report.role === "replica" && !isOther) {
+    return updateMember(topology, id, () => applyReplicaReport(topology, member, report, now));
   }
   if (isOther) return updateMember(topology, id, () => ({ ...reported, appointed: undefined }));
-  const heard: Member = member.role === "foreign" ? { ...reported, role: "unknown" } : reported;
-  if (isFurtherAddress(topology, member, said)) {
-    return updateMember(topology, id, () => asFurtherAddress(topology, heard, said));
+  const updated: Member = member.role === "foreign" ? { ...reported, role: "unknown" } : reported;
+  if (isFurtherAddress(topology, member, report)) {
+    return updateMember(topology, id, () => asFurtherAddress(topology, updated, report));
   }
   // Its claim is decided when the other endpoints have said which database is meant.
-  if (!mayTakeWrites(topology, heard)) {
-    return updateMember(topology, id, () => ({ ...heard, role: "replica" }));
+  if (!mayTakeWrites(topology, updated)) {
+    return updateMember(topology, id, () => ({ ...updated, role: "replica" }));
   }
-  return applyClaim(topology, member, { ...heard, appointed: undefined });
+  return applyClaim(topology, member, { ...updated, appointed: undefined });
 }
 
 /** The member with what it has reported, before its role is decided. */
@@ -212,22 +212,22 @@ function withReport(member: Member, report: RoleReport, now: number): Member {
 function applyReplicaReport(
   topology: Topology,
   member: Member,
-  said: RoleReport,
+  report: RoleReport,
   now: number,
 ): Member {
   // What one server behind a load balancer has written says nothing about the next.
   const isOtherServer = member.trend?.isBalanced === true && member.generation !== undefined;
-  const heard = asReplica(topology, isOtherServer ? asPlainReplica(member) : member, said, now);
-  return isAbandoned(topology, said) ? { ...heard, role: "outdated" } : heard;
+  const updated = asReplica(topology, isOtherServer ? asPlainReplica(member) : member, report, now);
+  return isAbandoned(topology, report) ? { ...updated, role: "outdated" } : updated;
 }
 
-/** Applies an endpoint's claim to be the primary; `heard` is `member` with the report in it. */
-function applyClaim(topology: Topology, member: Member, heard: Member): Topology {
+/** Applies an endpoint's claim to be the primary; `updated` is `member` with the report in it. */
+function applyClaim(topology: Topology, member: Member, updated: Member): Topology {
   const { id } = member.endpoint;
-  const report = heard.said?.report;
+  const report = updated.said?.report;
   const generation = report?.generation;
-  const accepted: Member = { ...heard, role: "primary" };
-  const outdated: Member = { ...heard, role: "outdated" };
+  const accepted: Member = { ...updated, role: "primary" };
+  const outdated: Member = { ...updated, role: "outdated" };
   const rival = topology.members.find((m) => m.role === "primary" && areRivals(m, member));
   // If the endpoint that this generation was known of has gone, another one with the same is a
   // claim like any other.
@@ -247,7 +247,7 @@ function applyClaim(topology: Topology, member: Member, heard: Member): Topology
   // The present primary was promoted again, or an operator had appointed it.
   const isKnown = member.role === "primary" &&
     (member.appointed === true || isCurrent(topology, member.generation));
-  return isKnown ? startEpoch(topology, accepted) : updateMember(topology, id, () => heard);
+  return isKnown ? startEpoch(topology, accepted) : updateMember(topology, id, () => updated);
 }
 
 function claimOf(
