@@ -8,17 +8,16 @@
 
 import { compareLag, COMPARISON_MS } from "../health/replication-lag.ts";
 import { wait } from "../async/wait.ts";
-import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
 import { probe } from "../health/probes/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { isSuspect } from "../health/suspicion.ts";
 import { healthBased, responseTime } from "../routing/balance/strategies.ts";
-import { isEligible } from "../routing/eligible.ts";
 import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/measurements.ts";
 import { isFresh, possibleTiers } from "../routing/rules/route.ts";
-import { LOOK_MS, mayBeAsleep, patienceMs } from "./rules/silence.ts";
+import { LOOK_MS, patienceMs } from "./rules/silence.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
+import { suspect } from "../health/health-state.ts";
+import { describeServer, RANK } from "../health/server-description.ts";
 
 /** Once one candidate can serve, its equals are waited for until this time after the start (RFC 8305). */
 const PEERS_MS = 250;
@@ -62,10 +61,7 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
     }
     // The read will not go there, and the client may end before the check does: the next one is to know.
     for (const endpoint of awaited.keys()) {
-      const isSilent = silentAt(endpoint, true) - operation.now < 1;
-      if (isSilent && endpoint.health.state === "alive") {
-        updateHealth(scope.client, endpoint, FAILED_QUERY);
-      }
+      if (silentAt(endpoint, true) - operation.now < 1) suspect(scope.client, endpoint);
     }
   }
 
@@ -126,7 +122,7 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
       isReported: false,
       isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",
       usualMs: pool.counts.connectMs ?? (servableAt ?? since) - since,
-      isAsleep: mayBeAsleep(endpoint, since),
+      isAsleep: describeServer(scope.client, endpoint, since).sleep === "mayBeAsleep",
     });
   }
 }
@@ -135,12 +131,13 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
 function candidates(client: CallClient, { preference, tried, now }: Operation): HealthEndpoint[][] {
   const tiers = possibleTiers(client.topology.members, preference).map((tier) =>
     endpointsOf(client, tier)
-      .filter(({ circuit, member }) =>
-        circuit.phase === "closed" || isEligible(client, member, now)
-      )
+      .filter((one) => {
+        const { phase, rank } = describeServer(client, one, now);
+        return phase === "closed" || rank < RANK.down;
+      })
   );
   const isWell = (one: HealthEndpoint): boolean =>
-    isEligible(client, one.member, now) && !tried.includes(one.id) && !isSuspect(client, one) &&
+    describeServer(client, one, now).rank < RANK.suspect && !tried.includes(one.id) &&
     now - (one.measurementFailedAt ?? -Infinity) >= renewalMs(client.settings.probe.intervalMs);
   return [...tiers.map((tier) => tier.filter(isWell)), tiers.flat().filter((one) => !isWell(one))];
 }

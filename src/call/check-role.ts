@@ -10,7 +10,6 @@ import { wait } from "../async/wait.ts";
 import { probe } from "../health/probes/probe.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { hasDoubtedRole } from "../health/suspicion.ts";
 import type { Failure } from "../model/failure.ts";
 import type { PositionCheck } from "../model/replication-position.ts";
 import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
@@ -27,7 +26,7 @@ export function presumeFor(client: CallClient, { work, preference: { mode } }: O
   if (client.topology.epoch > 0 || client.topology.members[0]?.role === "primary") return;
   const isFirstChoice = work === "write" || mode.startsWith("primary") ||
     (client.endpoints.size === 1 && mode !== "secondary");
-  if (isFirstChoice && !hasDoubtedRole(client)) presumePrimary(client);
+  if (isFirstChoice) presumePrimary(client);
 }
 
 /** Decides how the call checks its endpoint's role. Returns whether a probe has to come before it. */

@@ -33,8 +33,8 @@ import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
 import { isCold } from "../pool/rules/permits.ts";
-import { isSuspect, isUnverified } from "../health/suspicion.ts";
 import { wait } from "../async/wait.ts";
+import { describeNow, describeServer } from "../health/server-description.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
@@ -51,7 +51,10 @@ export function awaitConfirmation(
 ): Promise<void> | undefined {
   const { scope, now, pinnedConnection } = operation;
   const { confirmation } = scope.pending;
-  if (isUnverified(endpoint) && operation.work === "read" && !pinnedConnection?.lease) {
+  if (
+    describeServer(scope.client, endpoint, now).reasons.includes("unverified") &&
+    operation.work === "read" && !pinnedConnection?.lease
+  ) {
     return verify(endpoint, operation, "it may be an old primary");
   }
   if (planRoleCheck(endpoint, operation)) {
@@ -217,8 +220,9 @@ async function runRound(
 
 /** Whether its last check has failed, here or in another process. */
 function isDown({ client }: CallScope, rival: HealthEndpoint): boolean {
-  return rival.member.absence !== undefined || rival.circuit.phase === "open" ||
-    (isSuspect(client, rival) && !isUnverified(rival));
+  const { phase, reasons } = describeNow(client, rival);
+  return rival.member.absence !== undefined || phase === "open" ||
+    (reasons.includes("suspect") && !reasons.includes("unverified"));
 }
 
 /** Probes the endpoints whose answers are missing. Returns whether there is anything to wait for. */

@@ -34,6 +34,8 @@ import type { HealthEndpoint } from "../health/state.ts";
 import type { LastError } from "../topology/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
+import { endpointsOf } from "../topology/find-endpoints.ts";
+import { describeNow } from "../health/server-description.ts";
 
 /** Cloudflare Workers: a connection can only be used in the request that opened it. */
 export const OTHER_REQUEST: string =
@@ -189,7 +191,7 @@ export function noEndpointError(
   if (nowhere.because === "circuits") {
     // The call has waited for an answer, and the failures were too few to open the circuit.
     if (
-      among.some(({ endpoint: { id } }) => client.endpoints.get(id)?.circuit.phase === "closed")
+      endpointsOf(client, among).some((one) => describeNow(client, one).phase === "closed")
     ) {
       return new UnavailableError(
         `No endpoint that may serve this ${operation.work} has answered in time: ${map}`,

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { shownHealth } from "../health/suspicion.ts";
 import { failureOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
 import { allDelivered } from "../observability/alert-state.ts";
 import {
@@ -24,6 +23,7 @@ import { raise, shareAlerts } from "./alert-routing.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { readStats } from "./statistics.ts";
 import type { Stats } from "./stats-types.ts";
+import { statusOf } from "../health/server-status.ts";
 
 /**
  * How long a change of history is alarming (our choice): several checks of a scheduler that runs
@@ -93,8 +93,9 @@ export async function checkAlerts(client: ClientState): Promise<void> {
 }
 
 function isDownReplica(client: ClientState, endpoint: EndpointState): boolean {
-  return shownHealth(client, endpoint) === "down" && countsAsReplica(client, endpoint) &&
-    endpoint.circuit.phase !== "isolated" && !endpoint.member.draining;
+  const { health, circuit, draining } = statusOf(client, endpoint, client.runtime.clock.now());
+  return health === "down" && countsAsReplica(client, endpoint) && circuit !== "isolated" &&
+    !draining;
 }
 
 /** What a rule's text cannot know: which servers it is about, and what is wrong with them. */

@@ -76,7 +76,6 @@ export function createClientState(
     outliers: noOutliers,
     outliersSweptAt: now,
     ejections: 0,
-    sleepers: 0,
     panic: false,
     sharedState: undefined,
     tickedUntil: 0,
@@ -203,7 +202,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     probes: noProbes(),
     shared: createEndpointSharedState(),
   };
-  if (connector.scalesToZero === true) client.sleepers++;
   if (client.unrefsIdle === true) endpoint.pool.unrefIdle();
 
   client.endpoints.set(endpoint.id, endpoint);
@@ -243,7 +241,6 @@ export async function removeEndpoint(client: ClientState, endpoint: EndpointStat
   // An earlier call of this function has done the rest.
   if (client.endpoints.get(endpoint.id) !== endpoint) return;
   client.endpoints.delete(endpoint.id);
-  if (endpoint.connector.scalesToZero === true) client.sleepers--;
   if (endpoint.ejectedUntil > 0) client.ejections--;
   updateTopology(client, { type: "removed", id: endpoint.id });
   client.bus.emit({ type: "endpoint", endpoint: endpoint.id, change: "removed" });

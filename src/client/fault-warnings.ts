@@ -6,12 +6,12 @@
  */
 
 import { hasStopped } from "../health/rules/replication-lag.ts";
-import { hasOnlyFailed } from "../health/suspicion.ts";
 import { failureOf, isLoginError, refusalOf } from "../health/unavailable-reason.ts";
 import { isBarred } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
+import { hasOnlyFailed } from "../health/server-status.ts";
 
 const DOWN = "is down";
 

@@ -4,21 +4,18 @@
  * @module
  */
 
-import { codeOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
-import { share } from "../health/rules/slow-start.ts";
 import { quantiles } from "../observability/rules/latency.ts";
 import { isAvailable, sum as sumOf } from "../observability/rules/alert-metrics.ts";
-import { because, score } from "../health/rules/score.ts";
+import { score } from "../health/rules/score.ts";
 import { balance } from "../call/rules/retry-budget.ts";
 import { bufferStats } from "../failover/waiting/wait-queue-stats.ts";
-import { scoreInput } from "../health/circuit-breaker.ts";
 import { alertStats } from "../observability/alert-state.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { EndpointStats, Stats, TotalStats } from "./stats-types.ts";
-import { shownHealth } from "../health/suspicion.ts";
+import { statusOf } from "../health/server-status.ts";
 
 /** Reads all statistics. */
 export function readStats(client: ClientState): Stats {
@@ -70,54 +67,27 @@ function rowOf(client: ClientState, used: EndpointState, now: number): EndpointS
 function endpointStats(client: ClientState, endpoint: EndpointState, now: number): EndpointStats {
   const { member, vitals } = endpoint;
   const { endpoint: declared, load } = member;
-  const refused = refusedLogin(endpoint);
-  const code = codeOf(refused) ?? refused?.kind;
-  const health = shownHealth(client, endpoint);
-  const signs = {
-    ...scoreInput(endpoint, now),
-    ...(health === "down" && refused === undefined && { suspicion: health }),
-    refusal: refusalOf(refused),
-  };
-  const { windowMs } = client.settings.circuit;
+  const status = statusOf(client, endpoint, now);
   return {
     id: declared.host?.name ?? endpoint.id,
-    role: member.role,
     access: declared.access,
     weight: declared.weight,
     tags: declared.tags,
-    circuit: signs.phase,
-    score: score(signs),
-    because: because(signs),
-    ...(code !== undefined && { loginError: code }),
-    ...(signs.hasStopped === true && { replicationStopped: true }),
-    health,
-    ejected: now < endpoint.ejectedUntil,
-    share: shareOf(endpoint, now),
+    ...status,
     recovery: endpoint.ladder.last?.rung,
     inFlight: load.inFlight,
     answered: endpoint.answered,
     failed: endpoint.failed,
     lastFailure: endpoint.lastFailure,
-    perSecond: (signs.window.calls * 1_000) / windowMs,
-    window: signs.window,
+    perSecond: (status.window.calls * 1_000) / client.settings.circuit.windowMs,
     latencyMs: load.latencyMs,
     ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },
-    slowness: signs.slowness,
     lagMs: load.lagMs,
     connectionsUsed: vitals.connectionsUsed,
     connectionsMax: vitals.connectionsMax,
     pool: endpoint.pool.stats(),
-    draining: member.draining,
   };
-}
-
-/**
- * The share of the load. An endpoint whose circuit is not closed gets trials, which are no share.
- */
-function shareOf({ circuit, ramp }: EndpointState, now: number): number {
-  if (circuit.phase !== "closed") return 0;
-  return ramp === undefined ? 1 : share(ramp, now);
 }
 
 function totalStats(

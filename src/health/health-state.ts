@@ -51,11 +51,15 @@ export function updateHealth(
   rescore(endpoint, now);
 }
 
+/** Makes an endpoint suspect that a read has found silent. All reads of one pause count as one failure. */
+export function suspect(client: HealthClient, endpoint: HealthEndpoint): void {
+  if (endpoint.health.state !== "alive") return;
+  updateHealth(client, endpoint, { type: "failed", by: "query" });
+}
+
 /** These events are shared, so that the usual answer allocates nothing. */
 export const ANSWERED_QUERY: HealthEvent = { type: "answered", by: "query" };
-export const FAILED_QUERY: HealthEvent = { type: "failed", by: "query" };
 export const ANSWERED_PROBE: HealthEvent = { type: "answered", by: "probe" };
-export const FAILED_PROBE: HealthEvent = { type: "failed", by: "probe" };
 
 /**
  * An endpoint with nothing wrong: with one sign replaced, the reasons are those of that sign alone.

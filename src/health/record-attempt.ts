@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { CircuitEvent } from "./rules/circuit-breaker.ts";
+import { at, type CircuitEvent } from "./rules/circuit-breaker.ts";
 import { isHoldfastError } from "../errors.ts";
 import type { HealthSource } from "./rules/health-state.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
@@ -241,3 +241,22 @@ export function isolate(
 }
 
 const ANSWERS = "it answers again";
+
+/** Takes a half-open circuit's trial, and notes the round that the attempt belongs to. */
+export function noteChosen(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  operation: HealthOperation,
+): void {
+  endpoint.wantedAt = operation.now;
+  const { circuit } = endpoint;
+  if (circuit.phase !== "closed" && at(circuit, operation.now).phase === "halfOpen") {
+    takeTrial(client, endpoint);
+  }
+  operation.circuitRound = endpoint.circuit.round;
+}
+
+/** Whether the endpoint's circuit was opened, or isolated, after the present attempt began. */
+export function hasOpenedSince({ circuit }: HealthEndpoint, operation: HealthOperation): boolean {
+  return circuit.phase !== "closed" && circuit.round !== operation.circuitRound;
+}

@@ -7,6 +7,8 @@
 import { admitsByRamp, isOver } from "./rules/slow-start.ts";
 import { forget } from "./rules/load.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import type { Member } from "../model/topology.ts";
+import { endpointsOf } from "../topology/find-endpoints.ts";
 
 /**
  * Begins the slow start of an endpoint that came back. Its old answer times are forgotten: a peak
@@ -32,8 +34,19 @@ export function endSlowStarts(client: HealthClient, now: number): void {
   for (const endpoint of client.endpoints.values()) passesRamp(client, endpoint, now, 0);
 }
 
+/** Leaves out the members whose slow start does not admit this call, unless none admits it. */
+export function afterSlowStart(
+  client: HealthClient,
+  members: readonly Member[],
+  now: number,
+): readonly Member[] {
+  if (!members.some(({ endpoint }) => client.endpoints.get(endpoint.id)?.ramp)) return members;
+  const admitted = endpointsOf(client, members).filter((one) => passesRamp(client, one, now));
+  return admitted.length > 0 ? admitted.map(({ member }) => member) : members;
+}
+
 /** Whether a call may go to an endpoint during its slow start; ends one that is over. */
-export function passesRamp(
+function passesRamp(
   client: HealthClient,
   endpoint: HealthEndpoint,
   now: number,

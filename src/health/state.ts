@@ -171,6 +171,8 @@ export interface HealthClient extends TopologyClient {
   /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
   isMonitoring?: boolean;
   readonly monitor: Monitor;
+  /** The failover that runs in this process. */
+  readonly runningFailover?: { readonly from: HealthEndpoint } | undefined;
   /** The number of running calls. */
   running: number;
   /** `undefined`: this process does all its probes itself. */
@@ -215,8 +217,6 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Whether it is believed to be alive, and since when. */
   health: Health;
   healthSince: number;
-  /** By the shared state it may not follow the primary. That counts until it has answered a check. */
-  mayBeOutdated?: boolean;
   /** A check has run for an operator, who cannot wait for further ones. */
   isCheckRequested?: boolean;
   /** When the outage began that the store has recorded. It decides no call. */

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { mayHaveStopped } from "../health/rules/replication-lag.ts";
 import { stoppedLast } from "./rules/tiers.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Member } from "../model/topology.ts";
@@ -18,6 +17,7 @@ import {
 } from "../topology/replication-positions.ts";
 import type { RoutingClient } from "./state.ts";
 import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
+import { describeServer } from "../health/server-description.ts";
 
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
 export interface RoutingRequest extends Need {
@@ -32,7 +32,10 @@ export interface RoutingRequest extends Need {
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
   const { bookmark, laggingReplicas, laggedAt = Infinity, work } = need;
-  const tiers = byLagAge(client, need, byReplication(client, need));
+  let tiers = usualTiers(client, need);
+  if (work === "read" && need.preference.mode !== "primary") {
+    tiers = byLagAge(client, need, byReplication(client, need, tiers));
+  }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
@@ -85,7 +88,7 @@ function byLagAge(
   tiers: readonly Tier[],
 ): readonly Tier[] {
   const { maxLagMs } = need.preference;
-  if (maxLagMs === undefined || need.work === "write") return tiers;
+  if (maxLagMs === undefined) return tiers;
   const isValid = ({ endpoint: { id } }: Member): boolean => {
     const endpoint = client.endpoints.get(id);
     return endpoint !== undefined &&
@@ -100,12 +103,17 @@ function byLagAge(
   return checked.length > 0 ? checked : tiers;
 }
 
-function byReplication(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
-  const tiers = usualTiers(client, need);
-  for (const { load } of client.topology.members) {
-    if (mayHaveStopped(load, need.now)) return stoppedLast(tiers, need.now);
+function byReplication(
+  client: RoutingClient,
+  { now }: RoutingRequest,
+  tiers: readonly Tier[],
+): readonly Tier[] {
+  const stopped: Member[] = [];
+  for (const endpoint of client.endpoints.values()) {
+    const { reasons } = describeServer(client, endpoint, now);
+    if (reasons.includes("not replicating")) stopped.push(endpoint.member);
   }
-  return tiers;
+  return stopped.length > 0 ? stoppedLast(tiers, stopped) : tiers;
 }
 
 function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {

@@ -44,8 +44,7 @@ export interface RoutingClient extends HealthClient {
   readonly settings: RoutingSettings;
   readonly draw: BalanceContext;
   routes: Routes | undefined;
-  /** How many endpoints may suspend when idle (serverless databases): periodic probes would keep them awake. */
-  sleepers: number;
+
   /** The running failover: its old primary is fenced, and calls that need a primary wait for its end. */
   runningFailover?: RunningFailover | undefined;
 }

@@ -16,7 +16,6 @@ import {
   isWriter,
   recordPosition,
 } from "../topology/replication-positions.ts";
-import { hasDoubtedRole } from "../health/suspicion.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probes/probe.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
@@ -55,7 +54,7 @@ export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer
 
 /** The endpoint to ask. It may only be presumed to be the primary, because its answer tells the role too. */
 export function presumedPrimary(client: SessionClient): FailoverEndpoint | undefined {
-  if (!hasDoubtedRole(client)) presumePrimary(client);
+  presumePrimary(client);
   return [...client.endpoints.values()].find(({ member }) => isWriter(member) && !member.draining);
 }
 

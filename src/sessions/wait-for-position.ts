@@ -29,12 +29,13 @@ import {
 } from "../topology/replication-positions.ts";
 import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
-import { askPrimary, notePrimary, presumedPrimary } from "./ask-primary.ts";
+import { askPrimary, notePrimary } from "./ask-primary.ts";
 import { isCurrent } from "./check-bookmark.ts";
 import { learnTimelines } from "./replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
+import { presumePrimary } from "../topology/presumed-primary.ts";
 
 const BEHIND = "BEHIND";
 
@@ -177,7 +178,7 @@ export function skipStaleReplica(
     operation.laggedAt = operation.now;
   }
   // A search for the primary would wake every compute.
-  presumedPrimary(client);
+  presumePrimary(client);
   operation.isPositionChecked = false;
   operation.attempts--;
   reportOvertaken(client, endpoint, operation.circuitRound);

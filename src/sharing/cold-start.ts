@@ -14,11 +14,11 @@
 import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh, isStoreWell } from "./shared-state.ts";
 import { awaitMeasurements } from "../call/await-measurements.ts";
-import { pickPreferred } from "../routing/select-endpoint.ts";
 import { NEARBY_MS } from "../topology/rules/confirmation.ts";
 import { tiersFor } from "../routing/selection-cache.ts";
 import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
 import { wait } from "../async/wait.ts";
+import { pickBest } from "../routing/ranking.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
@@ -85,7 +85,7 @@ function logInAhead(operation: SharingOperation): void {
   const measuring = awaitMeasurements(client, { ...operation });
   if (measuring !== undefined) return scope.keep(measuring);
   const endpoint = operation.preselected =
-    pickPreferred(client, tiersFor(client, operation), operation) ??
+    pickBest(client, tiersFor(client, operation), operation) ??
       (first.member.role === "unknown" ? first : undefined);
   if (endpoint === undefined) return;
   if (work === "write" && client.endpoints.size > 1) endpoint.roleCheck.isWanted = true;

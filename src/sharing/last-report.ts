@@ -11,10 +11,10 @@ import { endTrial } from "./half-open-trial.ts";
 import { isStoreWell, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { sync } from "./sync.ts";
-import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
+import { updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
-import { hasDoubtedRole } from "../health/suspicion.ts";
 import { allDelivered } from "../observability/alert-state.ts";
+import { hasDoubtedRole } from "../topology/presumed-primary.ts";
 
 /** A report that is due later than this is left to the timer (our choice). */
 const SOON_MS = 250;
@@ -50,7 +50,7 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
     while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
     for (const endpoint of judged()) {
       endTrial(client, sharedState, endpoint, false);
-      updateHealth(client, endpoint, FAILED_PROBE);
+      updateHealth(client, endpoint, { type: "failed", by: "probe" });
     }
     // A store that has just failed would only delay the end.
     if (sharedState.hasNews && isStoreWell(sharedState)) await sync(client, sharedState);

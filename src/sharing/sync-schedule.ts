@@ -15,9 +15,9 @@ import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { hasDoubtedRole } from "../health/suspicion.ts";
 import { allDelivered, isDelivering } from "../observability/alert-state.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
+import { hasDoubtedRole } from "../topology/presumed-primary.ts";
 
 /** The pause before the next check if a sync is due while another one is under way. */
 const LEAST_PAUSE_MS = 1;

@@ -20,10 +20,15 @@ export function selectsReplica({ connector }: Pick<TopologyEndpoint, "connector"
   return connector.hasFixedRole === true && connector.serverAddress?.target === "replica";
 }
 
-/** Presumes a primary, if none was ever known. Each endpoint is presumed at most once. */
+/** Whether the shared state has put the rows of any endpoint in doubt. */
+export function hasDoubtedRole({ endpoints }: TopologyClient): boolean {
+  return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated === true);
+}
+
+/** Presumes a primary, if none was ever known and the shared state doubts no role. Each endpoint is presumed at most once. */
 export function presumePrimary(client: TopologyClient): void {
   const { epoch, members } = client.topology;
-  if (epoch > 0 || members.some(({ role }) => role === "primary")) return;
+  if (epoch > 0 || members.some(({ role }) => role === "primary") || hasDoubtedRole(client)) return;
   const all = [...client.endpoints.values()];
   // Hyperdrive's login tells no role, and a lone binding has no rival.
   const isLoneHyperdrive = all.length === 1 && all[0]?.connector.runsSteps === false;

@@ -50,6 +50,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
   readonly shared: { readonly probedAt: number };
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
   withheldClaim?: WithheldClaim | undefined;
+  /** By the shared state it may not follow the primary. That counts until it has answered a check. */
+  mayBeOutdated?: boolean;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
   /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */

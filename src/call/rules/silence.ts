@@ -11,8 +11,6 @@ export const LOOK_MS = 50;
 const ASK_MS = 150;
 /** What takes this many times as long as usual is late. */
 const SLOWER = 2;
-/** A database that scales to zero is still awake this long after an answer: Neon's shortest setting. */
-const AWAKE_MS = 60_000;
 /** The part of a read's timeout that is kept for waking a second database (our choice). Each gets half of the rest. */
 export const WAKE_RESERVE_MS = 1_000;
 
@@ -36,18 +34,6 @@ export interface Wait {
   /** How long it usually takes; 0: unknown. */
   readonly usualMs: number;
   readonly isAsleep: boolean;
-}
-
-/** Whether a database that scales to zero may have done so since its last answer. */
-export function mayBeAsleep(
-  { connector, answeredAt, shared }: {
-    readonly connector: { readonly scalesToZero?: boolean };
-    readonly answeredAt: number;
-    readonly shared: { readonly probedAt: number };
-  },
-  now: number,
-): boolean {
-  return connector.scalesToZero === true && now - Math.max(answeredAt, shared.probedAt) > AWAKE_MS;
 }
 
 /** How long the wait may last before the endpoint counts as silent. */

@@ -11,16 +11,14 @@ import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "../rules/hedge.ts";
-import { LOOK_MS, mayBeAsleep, WAKE_RESERVE_MS } from "../rules/silence.ts";
+import { LOOK_MS, WAKE_RESERVE_MS } from "../rules/silence.ts";
 import type { Attempt } from "../attempt.ts";
 import type { AttemptError } from "../running-attempt.ts";
 import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
 import { attributeFailure } from "../attribute-failure.ts";
 import { elsewhere, hasPeer, selectHedgeEndpoint } from "../../routing/select-endpoint.ts";
 import { closedUnderway } from "../prepare-operation.ts";
-import { FAILED_QUERY, updateHealth } from "../../health/health-state.ts";
 import { reportEndpointFailure, reportOvertaken } from "../../health/record-attempt.ts";
-import { isSuspect } from "../../health/suspicion.ts";
 import { tellAttempt } from "../../observability/trace.ts";
 import { classifyAttempt } from "../local-failure.ts";
 import { recordLostCopy, rememberWrite } from "../retry/second-copy.ts";
@@ -31,6 +29,8 @@ import { MAX_CRASHES, suspectedCrashes } from "../retry/crashes.ts";
 import { createAttempt } from "../begin-attempt.ts";
 import type { OverdueListener } from "../attempt-timer.ts";
 import { quietly } from "../../model/quietly.ts";
+import { describeServer } from "../../health/server-description.ts";
+import { suspect } from "../../health/health-state.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -66,7 +66,7 @@ export class HedgedRead<R> implements OverdueListener {
     this.#resolve = resolve;
     this.#reject = reject;
     const { endpoint, operation, timer, operation: { scope: { client } } } = this.#first;
-    this.#wasSuspect = isSuspect(client, endpoint);
+    this.#wasSuspect = describeServer(client, endpoint, operation.now).isSuspect;
     this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
     timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
     this.#first.start(resolve, reject);
@@ -98,7 +98,9 @@ export class HedgedRead<R> implements OverdueListener {
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
     // A frozen one looks the same, so it must not use up the timeout.
     const hasTime = operation.deadlineAt - now > now - this.#first.waitsSince + WAKE_RESERVE_MS;
-    const asleep = [...client.endpoints.values()].filter((one) => hasTime && mayBeAsleep(one, now));
+    const asleep = [...client.endpoints.values()].filter((one) =>
+      hasTime && describeServer(client, one, now).sleep === "mayBeAsleep"
+    );
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
@@ -125,7 +127,10 @@ export class HedgedRead<R> implements OverdueListener {
     view.isSecondCopy ||= view.pinnedConnection === undefined;
     view.isPositionChecked = false;
     const hedge = createAttempt<R>(endpoint, view);
-    this.#running?.set(hedge, new SilenceWatch(hedge, isSuspect(client, endpoint)));
+    this.#running?.set(
+      hedge,
+      new SilenceWatch(hedge, describeServer(client, endpoint, view.now).isSuspect),
+    );
     (this.#hedges ??= new Map()).set(hedge, afterMs);
     // The first attempt no longer decides alone.
     this.#first.resolve = (answer) => this.#answered(answer, this.#first);
@@ -239,5 +244,5 @@ function moveIfUnsent<R>(attempt: Attempt<R>, silence: Silence | undefined): voi
 function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: number): void {
   if (endpoint.circuit.phase !== "closed") {
     reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
-  } else if (endpoint.health.state === "alive") updateHealth(client, endpoint, FAILED_QUERY);
+  } else suspect(client, endpoint);
 }

@@ -9,7 +9,6 @@ import { isAlive, probe } from "../../health/probes/probe.ts";
 import { reportProbeSuccess } from "../../health/record-attempt.ts";
 import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 import { isBriefStall } from "../../health/stall.ts";
-import { isSuspect } from "../../health/suspicion.ts";
 import { inDoubtFrom } from "../../pool/rules/replacement.ts";
 import { elsewhere } from "../../routing/select-endpoint.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
@@ -21,6 +20,7 @@ import { REPLACEMENT_CHECK_MS } from "../replaced-primary.ts";
 import type { CallClient, Operation } from "../state.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
 import { ENOUGH } from "../../time/pace.ts";
+import { describeServer } from "../../health/server-description.ts";
 
 /** A statement is checked when it takes this many times as long as its text usually does … */
 const FACTOR = 20;
@@ -189,7 +189,9 @@ function mayStartAgain({ pinnedConnection: pinned, scope }: Operation): boolean 
 function canGoOnElsewhere(endpoint: HealthEndpoint, operation: Operation, now: number): boolean {
   const { scope: { client }, pinnedConnection: pinned } = operation;
   const tried = [...client.endpoints.values()]
-    .filter((one) => one === endpoint || isSuspect(client, one)).map(({ id }) => id);
+    .filter((one) => one === endpoint || describeServer(client, one, now).isSuspect).map(({ id }) =>
+      id
+    );
   return mayStartAgain(operation) &&
     elsewhere(client, { ...(pinned?.routedAs ?? operation), now, tried });
 }

@@ -8,12 +8,12 @@
 
 import { answeredAt } from "../../topology/split-brain.ts";
 import { isAlive } from "../../health/probes/probe.ts";
-import { isSuspect } from "../../health/suspicion.ts";
 import { isCold } from "../../pool/rules/permits.ts";
-import { hasOpenedSince } from "../../routing/select-endpoint.ts";
 import { seemsLost } from "./lost-connection.ts";
-import { askAfterMs, LOOK_MS, mayBeAsleep, patienceMs } from "../rules/silence.ts";
+import { askAfterMs, LOOK_MS, patienceMs } from "../rules/silence.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
+import { hasOpenedSince } from "../../health/record-attempt.ts";
+import { describeServer } from "../../health/server-description.ts";
 
 /** Why a read leaves its endpoint. `reported`: by what others found, so this read has no evidence of its own. */
 export type Silence = "observed" | "reported";
@@ -47,7 +47,7 @@ export class SilenceWatch {
   look(now: number, hasPeer: boolean): number {
     const { endpoint, operation, lease } = this.#attempt;
     const isReported = hasOpenedSince(endpoint, operation) ||
-      (!this.#wasSuspect && isSuspect(operation.scope.client, endpoint));
+      (!this.#wasSuspect && describeServer(operation.scope.client, endpoint, now).isSuspect);
     const leftMs = isReported && lease === undefined ? 0 : this.#leftMs(now, hasPeer, isReported);
     this.#found = leftMs >= 1 ? undefined : this.silence ?? (isReported ? "reported" : "observed");
     this.#foundAfter = this.#heardAt();
@@ -73,7 +73,7 @@ export class SilenceWatch {
         ? connectMs === undefined && pool.progressAt === -Infinity
         : connector.transport === "http" && endpoint.answered === 0,
       usualMs: (connectMs ?? 0) + (isConnecting || isReported ? 0 : this.#latencyMs),
-      isAsleep: mayBeAsleep(endpoint, now),
+      isAsleep: describeServer(scope.client, endpoint, now).sleep === "mayBeAsleep",
     });
     if (isConnecting) return limitMs - quietMs;
     if (this.#check === "connectionLost") return 0;

@@ -29,6 +29,7 @@ import { admitToPrimary } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait } from "../state.ts";
 import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 import { endpointsOf } from "../../topology/find-endpoints.ts";
+import { describeNow } from "../../health/server-description.ts";
 
 const FOR_SEARCH: Wait = { policy: DISCOVERY, needsPrimary: false };
 const FOR_RECOVERY: Wait = { policy: RECOVERY, needsPrimary: false };
@@ -116,7 +117,8 @@ export function waitForPrimary(
   // The primary is back, and its circuit admits one call at a time.
   const isOnTrial = missed === undefined &&
     [...client.endpoints.values()].some((one) =>
-      isKnownPrimary(one) && one.circuit.phase === "halfOpen" && hasAnswered(client, one)
+      isKnownPrimary(one) && describeNow(client, one).phase === "halfOpen" &&
+      hasAnswered(client, one)
     );
   const policy = isOnTrial || beginPrimarySearch(client, missed)
     ? primaryPolicy(client)

@@ -21,6 +21,7 @@ import {
 } from "../../health/rules/probe-schedule.ts";
 import { type BorrowedConnection, borrowNew } from "../../health/probes/borrowed-connection.ts";
 import { NO_NEWS } from "../../health/probes/probe-connection.ts";
+import { describeNow } from "../../health/server-description.ts";
 
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;
@@ -77,7 +78,7 @@ export function overtakeProbe(
   const isSlow = slow !== undefined && slow === overtaking.lastSeen;
   overtaking.lastSeen = slow;
   // A request has few connections, and a database that wakes up is slow for all of them.
-  const isOfUse = !scope.isRequest && endpoint.connector.scalesToZero !== true;
+  const isOfUse = !scope.isRequest && describeNow(scope.client, endpoint).sleep === undefined;
   if (!isSlow || !isOfUse || overtaking.isUnderWay) return undefined;
   overtaking.isUnderWay = true;
   return askNewSession(scope, endpoint).finally(() => overtaking.isUnderWay = false);
@@ -103,7 +104,7 @@ function needsNewSession(
   const refusals = mayBeOld ? noteWriteRefusal(client, endpoint) : waitQueue.refusals.get(endpoint);
   if (refusals === undefined) return false;
   // The address may move on while the read-only server stays up (blue/green).
-  const mayMove = (mayBeOld || endpoint.refusesWritesSince !== undefined) &&
+  const mayMove = (mayBeOld || describeNow(client, endpoint).refusesWritesMs !== undefined) &&
     loginDueInMs(refusals, now, MIN_INTERVAL_MS) === 0;
   if (!refusals.isOpen && !mayMove) return false;
   refusals.isOpen = false;

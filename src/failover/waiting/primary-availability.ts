@@ -6,13 +6,13 @@
 
 import { endsAt } from "../rules/buffering.ts";
 import { FAILOVER, RECOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
-import { admitsCall, isFenced } from "../../routing/eligible.ts";
 import { isReached } from "../../pool/reached.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverOperation } from "../state.ts";
 import type { HealthEndpoint, Outage } from "../../health/state.ts";
 import { takesLoneReplica } from "../../routing/selection-cache.ts";
 import { mayWrite } from "../../routing/rules/route.ts";
+import { describeNow, describeServer, RANK } from "../../health/server-description.ts";
 
 /** How calls wait while there is no primary; `undefined`: none is expected, so waiting would not help. */
 export function primaryPolicy(client: FailoverClient): WaitPolicy | undefined {
@@ -40,11 +40,14 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
   const writers = all.filter(({ member }) => mayWrite(member));
   const likely = writers.filter(({ member: { role } }) => role === "primary" || role === "unknown");
   const isMistaken = (endpoint: HealthEndpoint): boolean =>
-    endpoint.circuit.phase === "isolated" || endpoint.lastError?.kind === "misconfigured";
+    describeNow(client, endpoint).phase === "isolated" ||
+    endpoint.lastError?.kind === "misconfigured";
   if (likely.length > 0 && likely.every(isMistaken)) return false;
   const sole = all.length === 1 ? all[0] : undefined;
   if (sole?.member.role === "replica") return false;
-  if (sole?.refusesWritesSince !== undefined && !tookWrites(client, sole)) return false;
+  if (
+    sole && describeNow(client, sole).refusesWritesMs !== undefined && !tookWrites(client, sole)
+  ) return false;
   return writers.length > 0 && all.some(wasReached);
 }
 
@@ -52,7 +55,9 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
 export function unheardEndpoint(client: FailoverClient): FailoverEndpoint | undefined {
   const all = [...client.endpoints.values()];
   if (all.some(isKnownPrimary) || primaryPolicy(client) !== undefined) return undefined;
-  return all.find(({ member, circuit }) => member.role === "unknown" && circuit.phase === "closed");
+  return all.find((one) =>
+    one.member.role === "unknown" && describeNow(client, one).phase === "closed"
+  );
 }
 
 function tookWrites(
@@ -70,20 +75,20 @@ function wasReached(endpoint: HealthEndpoint): boolean {
 /** Whether an endpoint that a call needs is expected back: it has answered before, and is out for less than a window. */
 export function isBackSoon(client: FailoverClient, endpoint: HealthEndpoint): boolean {
   const { since, neededAt } = outageOf(client, endpoint);
-  return endpoint.circuit.phase !== "isolated" && wasReached(endpoint) &&
+  return describeNow(client, endpoint).phase !== "isolated" && wasReached(endpoint) &&
     neededAt - since < client.waitQueue.limits.windowMs;
 }
 
 /** The outage of an endpoint that is needed now. It is a new one if a call was answered since, or none came for two windows. */
-export function outageOf({ runtime, waitQueue }: FailoverClient, endpoint: HealthEndpoint): Outage {
-  const now = runtime.clock.now();
+export function outageOf(client: FailoverClient, endpoint: HealthEndpoint): Outage {
+  const now = client.runtime.clock.now();
   const outage = endpoint.outage ??= { since: now, neededAt: -Infinity, failedAt: -Infinity };
   if (
     endpoint.answeredAt > outage.since ||
-    now >= endsAt({ since: outage.neededAt }, waitQueue.limits)
+    now >= endsAt({ since: outage.neededAt }, client.waitQueue.limits)
   ) {
     // Health checks may have found the endpoint down long before a call needed it.
-    outage.since = endpoint.health.state === "down" ? Math.min(now, endpoint.healthSince) : now;
+    outage.since = Math.min(now, describeServer(client, endpoint, now).downAt);
   }
   outage.neededAt = now;
   return outage;
@@ -104,7 +109,7 @@ export function availablePrimary(client: FailoverClient): HealthEndpoint | undef
 /** Whether a waiting call may go there: its circuit admits one, and it has answered since it failed. */
 export function isAvailable(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
   return (hasAnswered(client, endpoint) || isLeftToStore(client, endpoint)) &&
-    admitsCall(client, endpoint, client.runtime.clock.now());
+    describeNow(client, endpoint).rank < RANK.unavailable;
 }
 
 /**
@@ -112,7 +117,8 @@ export function isAvailable(client: FailoverClient, endpoint: FailoverEndpoint):
  * probes it for waiting calls only in its turn, unless a failover is known to come.
  */
 export function isLeftToStore(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
-  return endpoint.shared.adopted !== undefined && endpoint.circuit.phase !== "closed" &&
+  return endpoint.shared.adopted !== undefined &&
+    describeNow(client, endpoint).phase !== "closed" &&
     primaryPolicy(client) !== FAILOVER;
 }
 
@@ -131,12 +137,9 @@ export function hasAnswered(
  * Whether the primary refuses writes for a moment, as during a switchover. With a full disk it may refuse them for hours:
  * after half of `buffer.windowMs` calls go there again, and get the refusal.
  */
-export function isRefusing(
-  { runtime, waitQueue }: FailoverClient,
-  { refusesWritesSince }: HealthEndpoint,
-): boolean {
-  return refusesWritesSince !== undefined &&
-    runtime.clock.now() - refusesWritesSince < waitQueue.limits.windowMs / 2;
+export function isRefusing(client: FailoverClient, endpoint: HealthEndpoint): boolean {
+  const { refusesWritesMs = Infinity } = describeNow(client, endpoint);
+  return refusesWritesMs < client.waitQueue.limits.windowMs / 2;
 }
 
 /** The primary that refuses writes just now: a switchover is under way, or it will take writes again. */
@@ -152,7 +155,7 @@ const HANDOVER_MS = 1_000;
 /** Whether another endpoint may be about to take over from this read-only primary. Transactions wait that moment. */
 export function isHandingOver(client: FailoverClient, endpoint: HealthEndpoint): boolean {
   return client.endpoints.size > 1 && tookWrites(client, endpoint) &&
-    client.runtime.clock.now() - (endpoint.refusesWritesSince ?? -Infinity) < HANDOVER_MS;
+    (describeNow(client, endpoint).refusesWritesMs ?? Infinity) < HANDOVER_MS;
 }
 
 /** The endpoint that serves a call for the primary although it takes no writes: in read-only mode, or a lone replica. */
@@ -165,7 +168,8 @@ export function readerFor(
   if (takesLoneReplica(client, operation)) return [...client.endpoints.values()][0];
   const refusing = refusingPrimary(client);
   if (refusing === undefined || isRead) return refusing;
-  return isFenced(client, refusing) || isHandingOver(client, refusing) ? undefined : refusing;
+  const isFenced = describeNow(client, refusing).reasons.includes("fenced");
+  return isFenced || isHandingOver(client, refusing) ? undefined : refusing;
 }
 
 /** Whether the topology has the endpoint as a primary that takes writes. */

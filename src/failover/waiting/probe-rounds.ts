@@ -30,6 +30,7 @@ import { spendingDueAt } from "../rules/subrequests.ts";
 import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
+import { describeNow } from "../../health/server-description.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
 const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: 1_000 };
@@ -194,14 +195,15 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
   const all = [...client.endpoints.values()].filter((endpoint) =>
     !endpoint.member.draining && (!isLeftToStore(client, endpoint) || isInTurn(client)) &&
     // A database that scales to zero is woken only for a call that waits.
-    (isWaitedFor || endpoint.connector.scalesToZero !== true)
+    (isWaitedFor || describeNow(client, endpoint).sleep === undefined)
   );
   if (searchingSince === undefined || availablePrimary(client) !== undefined) {
     // A full primary is asked rarely, so its successor has to show a failover.
     const mayBeReplaced = all.some((one) => isKnownPrimary(one) && !hasAnswered(client, one));
     return all.filter((endpoint) =>
       others.size > 0 && !pending.probes.has(endpoint) &&
-      (mayBeReplaced || endpoint.circuit.phase !== "closed" || !hasAnswered(client, endpoint) ||
+      (mayBeReplaced || describeNow(client, endpoint).phase !== "closed" ||
+        !hasAnswered(client, endpoint) ||
         isRejoining(endpoint, now))
     );
   }

@@ -20,6 +20,7 @@ import { AbortListeners } from "../../async/abort-listeners.ts";
 import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
+import { describeNow } from "../../health/server-description.ts";
 
 /** After so long an admitted call no longer delays the next one (our choice): a slow statement is no slow primary. */
 const SLOW_MS = 100;
@@ -205,7 +206,9 @@ export function admitToPrimary(client: FailoverClient): void {
   if (endpoint === undefined && primaryPolicy(client) !== undefined) return;
   applyBufferingEvent(client, "found");
   // While the circuit is not closed each call is a half-open trial: one at a time.
-  const most = endpoint === undefined || endpoint.circuit.phase === "closed" ? Infinity : 1;
+  const most = endpoint === undefined || describeNow(client, endpoint).phase === "closed"
+    ? Infinity
+    : 1;
   while (mayAdmit(waitQueue.buffer, waitQueue.tickets.size) && waitQueue.tickets.size < most) {
     const call = next(waitQueue);
     if (call === undefined) break;

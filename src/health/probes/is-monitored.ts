@@ -8,14 +8,17 @@
 import type { HealthClient, HealthEndpoint } from "../state.ts";
 
 /** Whether endpoints are probed at intervals at all. */
-export function probesByClock({ runtime, settings, tickedUntil }: HealthClient): boolean {
+export function probesByClock(
+  { runtime, settings, tickedUntil }: HealthClient,
+  now?: number,
+): boolean {
   if (settings.probe.intervalMs === 0) return false;
-  return runtime.background || (tickedUntil > 0 && runtime.clock.now() < tickedUntil);
+  return runtime.background || (tickedUntil > 0 && (now ?? runtime.clock.now()) < tickedUntil);
 }
 
 /** Whether this endpoint is: not if probes would keep a database awake that scales to zero. */
-export function isMonitored(client: HealthClient, endpoint: HealthEndpoint): boolean {
-  return probesByClock(client) && endpoint.connector.scalesToZero !== true;
+export function isMonitored(client: HealthClient, endpoint: HealthEndpoint, now?: number): boolean {
+  return probesByClock(client, now) && endpoint.connector.scalesToZero !== true;
 }
 
 /** Whether it is one of several, whose first check may wait for a call's connection: that login tells its role. */
@@ -35,4 +38,9 @@ export function isRemoved({ over, endpoints }: HealthClient, endpoint: HealthEnd
 /** When a call last wanted any endpoint; `-Infinity`: never. */
 export function lastCalledAt({ endpoints }: HealthClient): number {
   return Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt));
+}
+
+/** Whether a health check follows a failure. If none does, only calls can end a suspicion. */
+export function checksSuspects({ settings, sharedMonitoring }: HealthClient): boolean {
+  return settings.probe.intervalMs > 0 || sharedMonitoring !== undefined;
 }

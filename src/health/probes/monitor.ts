@@ -10,7 +10,13 @@ import { isBarred } from "../../model/role-event.ts";
 import { isInDoubt } from "../../topology/rules/lineage.ts";
 import { isManaged, selectsReplica } from "../../topology/presumed-primary.ts";
 import { isInUse } from "../hosts.ts";
-import { isMonitored, lastCalledAt, probesByClock, reportsAtLogin } from "./is-monitored.ts";
+import {
+  checksSuspects,
+  isMonitored,
+  lastCalledAt,
+  probesByClock,
+  reportsAtLogin,
+} from "./is-monitored.ts";
 import { probe } from "./probe.ts";
 import {
   reportAnswered,
@@ -29,7 +35,6 @@ import {
 } from "../rules/probe-schedule.ts";
 import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
-import { checksSuspects } from "../suspicion.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 
 /** An interval varies by up to this share to either side. */

@@ -47,10 +47,10 @@ import { ANSWERED_PROBE, updateHealth } from "../health-state.ts";
 import { isMonitored, isRemoved, reportsAtLogin } from "./is-monitored.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
-import { isUnverified } from "../suspicion.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { mayHaveMoved } from "../../topology/rules/system-identifier.ts";
 import { undecidedPrimary } from "../../topology/same-server.ts";
+import { describeNow } from "../server-description.ts";
 
 /**
  * A primary that has not answered a probe for this long is in doubt: most answer within a
@@ -212,7 +212,8 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   if (earlier !== undefined) await probe(scope, earlier);
   const { probes } = scope.pending;
   const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
-  const isApplied = isEarlyClaim(client, endpoint, report, isUnverified(endpoint))
+  const isUnverified = describeNow(client, endpoint).reasons.includes("unverified");
+  const isApplied = isEarlyClaim(client, endpoint, report, isUnverified)
     ? await applyAfterRivals(scope, endpoint, report, apply)
     : apply();
   // A claim that ended with its request was not decided, and confirms no other primary.

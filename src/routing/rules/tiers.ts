@@ -4,7 +4,6 @@
  * @module
  */
 
-import { mayHaveStopped } from "../../health/rules/replication-lag.ts";
 import type { Tags } from "../../model/endpoint.ts";
 import type { Member } from "../../model/topology.ts";
 
@@ -60,9 +59,9 @@ export function standbysLast(
  */
 export function stoppedLast(
   tiers: readonly (readonly Member[])[],
-  now: number,
+  stopped: readonly Member[],
 ): readonly (readonly Member[])[] {
-  const isStopped = (m: Member): boolean => mayHaveStopped(m.load, now);
+  const isStopped = (m: Member): boolean => stopped.includes(m);
   const end = 1 +
     tiers.findLastIndex((tier) => tier.some((m) => m.role === "replica" && !isStopped(m)));
   return [...movedLast(tiers.slice(0, end), isStopped), ...tiers.slice(end)];

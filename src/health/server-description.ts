@@ -1,0 +1,125 @@
+/**
+ * The description of a server (MongoDB: ServerDescription): all that speaks against sending it a call. Selection, waiting and
+ * the statistics read this, and not the states from which it is derived; `oxlint.config.ts` enforces that.
+ *
+ * @module
+ */
+
+import { admits, cooldownMs } from "./rules/circuit-breaker.ts";
+import type { ObservedRole } from "../model/role-event.ts";
+import type { CircuitPhase } from "../model/event.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { checksSuspects, isMonitored } from "./probes/is-monitored.ts";
+import { mayHaveStopped } from "./rules/replication-lag.ts";
+
+/** A call takes a server of the lowest rank (`routing/ranking.ts`). Only a call can rank a server as `tried`. */
+export const RANK = {
+  usable: 0,
+  ejected: 1,
+  suspect: 2,
+  tried: 3,
+  down: 4,
+  unavailable: 5,
+} as const;
+
+/** Why calls avoid a server, in the words of errors and events. */
+export type Reason = keyof typeof RANK_OF;
+
+const RANK_OF = {
+  "draining": "unavailable",
+  "outdated": "unavailable",
+  "foreign": "unavailable",
+  /** The old primary during a failover: what it commits now would be lost. */
+  "fenced": "unavailable",
+  "isolated": "unavailable",
+  /** Also a half-open circuit whose trials are all taken. */
+  "circuit open": "unavailable",
+  /** A call that went there to see whether it is back would wait a second or two for a frozen server. */
+  "down": "down",
+  /** By the shared state its rows may be old. It has to tell its role before it serves a read. */
+  "unverified": "suspect",
+  /** As in SWIM (Das, Gupta and Motivala, 2002): one failure, here or in another process, until the next answer. */
+  "suspect": "suspect",
+  "ejected": "ejected",
+  /** It comes after the other replicas (`routing/rules/tiers.ts`). */
+  "not replicating": "usable",
+  /** It has not answered often enough since a failure, and comes last in its tier. */
+  "recovering": "usable",
+  "slow start": "usable",
+} as const;
+
+/** A database that scales to zero is still awake this long after an answer: Neon's shortest setting. */
+const AWAKE_MS = 60_000;
+
+/** What a client knows of one server at one instant. */
+export interface ServerDescription {
+  readonly role: ObservedRole;
+  readonly rank: number;
+  /** The gravest first: that one gives the rank. */
+  readonly reasons: readonly Reason[];
+  /** The age of all this: when the server last answered a call or a health check. */
+  readonly answeredAt: number;
+  /** Whether it is `suspect` or `unverified`, whatever else it is. */
+  readonly isSuspect: boolean;
+  /** The phase of its circuit breaker, and the time until that admits a trial. */
+  readonly phase: CircuitPhase;
+  readonly cooldownMs: number;
+  /** When health checks found it down; `Infinity`: it is not. */
+  readonly downAt: number;
+  /** For how long it has been a primary that refuses writes. */
+  readonly refusesWritesMs: number | undefined;
+  /** Only of a database that scales to zero. */
+  readonly sleep: "awake" | "mayBeAsleep" | undefined;
+}
+
+/** Pure. Every call runs this, so for a server that is well it calls no other function. */
+export function describeServer(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  now: number,
+): ServerDescription {
+  const { circuit, health, suspicion, refusesWritesSince, member } = endpoint;
+  const { role, load } = member;
+  const { phase } = circuit;
+  const answeredAt = Math.max(endpoint.answeredAt, endpoint.shared.probedAt);
+  // Without health checks, only calls can show that a server is back.
+  const state = health.state !== "alive" && isMonitored(client, endpoint, now) && health.state;
+  const isUnverified = endpoint.mayBeOutdated === true && member.said === undefined;
+  const hasFailed =
+    (health.state === "suspect" && health.successes === 0 && checksSuspects(client)) ||
+    (suspicion !== undefined && answeredAt <= suspicion.since && now < suspicion.until);
+
+  const reasons: Reason[] = [];
+  if (member.draining) reasons.push("draining");
+  if (role === "outdated" || role === "foreign") reasons.push(role);
+  if (client.runningFailover?.from === endpoint) reasons.push("fenced");
+  if (phase !== "closed" && !admits(circuit, now, client.settings.circuit)) {
+    reasons.push(phase === "isolated" ? phase : "circuit open");
+  }
+  if (state === "down") reasons.push(state);
+  if (isUnverified) reasons.push("unverified");
+  if (hasFailed) reasons.push("suspect");
+  if (endpoint.ejectedUntil > 0 && !client.panic) reasons.push("ejected");
+  if (load.lagMs && mayHaveStopped(load, now)) reasons.push("not replicating");
+  if (state === "suspect") reasons.push("recovering");
+  if (endpoint.ramp !== undefined) reasons.push("slow start");
+
+  const sleep = now - answeredAt > AWAKE_MS ? "mayBeAsleep" : "awake";
+  return {
+    role,
+    rank: reasons[0] === undefined ? RANK.usable : RANK[RANK_OF[reasons[0]]],
+    reasons,
+    answeredAt,
+    isSuspect: isUnverified || hasFailed,
+    phase,
+    cooldownMs: phase === "closed" ? 0 : cooldownMs(circuit, now),
+    downAt: health.state === "down" ? endpoint.healthSince : Infinity,
+    refusesWritesMs: refusesWritesSince === undefined ? undefined : now - refusesWritesSince,
+    sleep: endpoint.connector.scalesToZero === true ? sleep : undefined,
+  };
+}
+
+/** For a caller that has not read the clock. */
+export function describeNow(client: HealthClient, endpoint: HealthEndpoint): ServerDescription {
+  return describeServer(client, endpoint, client.runtime.clock.now());
+}

@@ -1,0 +1,72 @@
+/**
+ * What an operator is shown of a server: its description, with its health and its score. The statistics carry it to alerts,
+ * the command and the dashboard.
+ *
+ * @module
+ */
+
+import { because, score, type ScoreInput } from "./rules/score.ts";
+import { share } from "./rules/slow-start.ts";
+import type { ObservedRole } from "../model/role-event.ts";
+import type { CircuitPhase, HealthState } from "../model/event.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { describeServer } from "./server-description.ts";
+import { codeOf, refusalOf, refusedLogin } from "./unavailable-reason.ts";
+import { scoreInput } from "./circuit-breaker.ts";
+import { answeredAt } from "../topology/split-brain.ts";
+
+/** These fields of `EndpointStats` are explained there. */
+export interface ServerStatus {
+  readonly role: ObservedRole;
+  readonly circuit: CircuitPhase;
+  readonly score: number;
+  readonly because: readonly string[];
+  readonly loginError?: string;
+  readonly replicationStopped?: boolean;
+  readonly health: HealthState;
+  readonly ejected: boolean;
+  readonly share: number;
+  readonly window: ScoreInput["window"];
+  readonly slowness: number;
+  readonly draining: boolean;
+}
+
+export function statusOf(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  now: number,
+): ServerStatus {
+  const { role, reasons, phase, answeredAt, isSuspect } = describeServer(client, endpoint, now);
+  const { health: { state }, downSince = -Infinity, isCheckRequested, ramp } = endpoint;
+  const refused = refusedLogin(endpoint);
+  const code = codeOf(refused) ?? refused?.kind;
+  // A new client does not live to see the failures that take an endpoint down.
+  const isDown = refused !== undefined || answeredAt < downSince ||
+    (hasOnlyFailed(endpoint) && isCheckRequested === true);
+  const signs: ScoreInput = {
+    ...scoreInput(endpoint, now),
+    ...(isDown && refused === undefined && { suspicion: "down" }),
+    refusal: refusalOf(refused),
+  };
+  return {
+    role,
+    circuit: signs.phase,
+    score: score(signs),
+    because: because(signs),
+    ...(code !== undefined && { loginError: code }),
+    ...(signs.hasStopped === true && { replicationStopped: true }),
+    health: isDown ? "down" : state === "alive" && isSuspect ? "suspect" : state,
+    ejected: now < endpoint.ejectedUntil,
+    // Half-open trials are no share of the load.
+    share: phase !== "closed" ? 0 : ramp === undefined ? 1 : share(ramp, now),
+    window: signs.window,
+    slowness: signs.slowness,
+    draining: reasons.includes("draining"),
+  };
+}
+
+/** Whether this process knows only failures of the endpoint. A database that wakes up may fail at first. */
+export function hasOnlyFailed(endpoint: HealthEndpoint): boolean {
+  return endpoint.health.failures > 0 && answeredAt(endpoint) === -Infinity &&
+    endpoint.connector.scalesToZero !== true;
+}
