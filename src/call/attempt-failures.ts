@@ -10,8 +10,6 @@ import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
 import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import type { Operation } from "./state.ts";
 import { countedAttempts, remainingMs } from "./operation.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { closedUnderway } from "./prepare-operation.ts";
@@ -21,6 +19,7 @@ import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
 import { sendText } from "../pool/send.ts";
 import { reportAfterProbe } from "./attribute-failure.ts";
+import { describeNow } from "../health/server-description.ts";
 
 /**
  * No connection came within `pool.acquireTimeoutMs`: all are in use (`exhausted`), or the endpoint has not accepted a
@@ -109,12 +108,8 @@ export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailu
   return new LocalFailure({ kind: "timeout", scope: "client", executed: "unknown" }, message);
 }
 
-/**
- * The endpoint answers no probe. A statement that is safe to repeat is given up and runs elsewhere; a write that was sent
- * waits on (`undefined`), because after giving it up its outcome would be unknown.
- */
-export function endpointSilent(operation: Operation, isSent: boolean): LocalFailure | undefined {
-  if (isSent && operation.safety === "write" && !operation.hasIdempotencyKey) return undefined;
+/** The attempt is given up because of a silence (`rules/silence.ts`). */
+export function endpointSilent(isSent: boolean): LocalFailure {
   const executed = isSent ? "unknown" : "no";
   const message = "The server fell silent";
   return new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
@@ -124,10 +119,8 @@ export function endpointSilent(operation: Operation, isSent: boolean): LocalFail
  * Checks the endpoint again after the wait for a connection: it may have changed its role, or be too slow for what is left
  * of the deadline. Then the connection goes back to the pool or is closed. `undefined`: the call may run.
  */
-export function whyNotUsable(
-  { endpoint, operation, pool }: RunningAttempt,
-  lease: Lease,
-): LocalFailure | undefined {
+export function whyNotUsable(attempt: RunningAttempt, lease: Lease): LocalFailure | undefined {
+  const { endpoint, operation, pool } = attempt;
   const { client } = operation.scope;
   const kind = whyNoLonger(client, endpoint, operation, lease.connection.toldRole);
   if (kind === undefined) {
@@ -136,15 +129,19 @@ export function whyNotUsable(
   }
   if (kind === "unavailable") pool.release(lease, true, client.runtime.clock.now());
   else pool.destroy(lease, "told another role");
-  return noLongerServes(endpoint, kind);
+  return noLongerServes(attempt, kind);
 }
 
 /** The endpoint's state or role has changed while the call waited for a connection. */
 export function noLongerServes(
-  endpoint: HealthEndpoint,
+  { endpoint, operation }: RunningAttempt,
   kind: "unavailable" | "readOnly",
 ): LocalFailure {
-  return unsent(kind, `Endpoint "${endpoint.id}" can no longer serve this call`);
+  const { reasons, role } = describeNow(operation.scope.client, endpoint);
+  return unsent(
+    kind,
+    `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`,
+  );
 }
 
 /**

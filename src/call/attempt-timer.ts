@@ -10,13 +10,15 @@ import type { Timer } from "../ports/runtime.ts";
 import { aborted, acquireTimeout, deadlinePassed, keepsWaiting } from "./attempt-failures.ts";
 import { unsent } from "./local-failure.ts";
 import { noFirstConnection } from "../pool/pool-failure.ts";
-import { LivenessCheck, livenessCheckDelayMs } from "./unanswered/liveness-check.ts";
-import { isOnReplaced, primaryReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
+import { isOnReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { Entry } from "../async/deadline-timers.ts";
 import type { CallClient } from "./state.ts";
 import type { RunningAttempt } from "./running-attempt.ts";
+import { actOn, SilenceWatcher } from "./unanswered/silence-watcher.ts";
+import { livenessDelayMs } from "./rules/silence.ts";
+import { describeServer } from "../health/server-description.ts";
 
 /** Is called when an attempt is still running at `dueAt`. Returns when to call it again. */
 export interface OverdueListener {
@@ -45,7 +47,9 @@ export class AttemptTimer implements Entry, WatchedWork {
   #connectBy: number;
   #isAbandoned = false;
   #checkAt: number;
-  #liveness: LivenessCheck | undefined;
+  #isChecked = false;
+  #wasSuspect = false;
+  #watcher: SilenceWatcher | undefined;
   #overdueAt: number | undefined;
   #listener: OverdueListener | undefined;
 
@@ -55,7 +59,8 @@ export class AttemptTimer implements Entry, WatchedWork {
     this.#attempt = attempt;
     this.runAt = client.deadlineTimers.awake(operation.now) - (operation.batch?.aheadMs ?? 0);
     this.#connectBy = operation.now + operation.connectTimeoutMs;
-    this.#checkAt = operation.now + livenessCheckDelayMs(client, operation);
+    this.#checkAt = operation.now +
+      livenessDelayMs(operation.plan.pace, client.settings.probe.doubtAfterMs);
   }
 
   get lease(): Lease | undefined {
@@ -70,8 +75,14 @@ export class AttemptTimer implements Entry, WatchedWork {
     return this.#acquireBy !== undefined;
   }
 
+  get watcher(): SilenceWatcher {
+    return this.#watcher ??= new SilenceWatcher(this.#attempt, this.#wasSuspect);
+  }
+
   /** To be called before the attempt starts. */
   notify(listener: OverdueListener, dueAt: number): void {
+    const { endpoint, operation } = this.#attempt;
+    this.#wasSuspect = describeServer(this.#client, endpoint, operation.now).isSuspect;
     this.#listener = listener;
     this.#overdueAt = dueAt;
   }
@@ -121,7 +132,7 @@ export class AttemptTimer implements Entry, WatchedWork {
     if (this.#overdueAt !== undefined) dueAt = Math.min(dueAt, this.#overdueAt);
     if (this.lease === undefined) {
       dueAt = Math.min(dueAt, this.#acquireDeadline(now), this.#connectBy);
-    } else if (this.#liveness !== undefined) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
+    } else if (this.#isChecked) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
     this.#client.deadlineTimers.set(this, dueAt, now);
   }
 
@@ -141,9 +152,9 @@ export class AttemptTimer implements Entry, WatchedWork {
     const now = pool.clock.now();
     this.#followProgress(now);
     if (now >= operation.deadlineAt) return attempt.giveUp(deadlinePassed(attempt, now));
-    const isLate = this.#liveness !== undefined || now >= this.#checkAt;
+    const isLate = this.#isChecked || now >= this.#checkAt;
     if (isLate && lease && isOnReplaced(attempt, lease, now)) {
-      return attempt.giveUp(primaryReplaced("unknown"));
+      return void actOn("replaced", attempt);
     }
     const served = pool.counts.waited - this.#servedBefore;
     if (!lease && now >= this.#connectBy) {
@@ -161,8 +172,8 @@ export class AttemptTimer implements Entry, WatchedWork {
       this.#overdueAt = this.#listener?.overdue(now, this.#overdueAt, attempt);
     }
     if (!attempt.isSettled && now >= this.#checkAt) {
-      this.#liveness ??= new LivenessCheck(attempt);
-      this.#checkAt = now + this.#liveness.run(now);
+      this.#isChecked = true;
+      this.#checkAt = now + this.watcher.check(now);
     }
     if (!attempt.isSettled) this.set(now);
   }

@@ -13,14 +13,12 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { healthBased, responseTime } from "../routing/balance/strategies.ts";
 import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/measurements.ts";
 import { isFresh, possibleTiers } from "../routing/rules/route.ts";
-import { LOOK_MS, patienceMs } from "./rules/silence.ts";
+import { patienceMs } from "./rules/silence.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
 import { suspect } from "../health/health-state.ts";
 import { describeServer, RANK } from "../health/server-description.ts";
-
-/** Once one candidate can serve, its equals are waited for until this time after the start (RFC 8305). */
-const PEERS_MS = 250;
+import { LOOK_MS, SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** Begins the measurements that are due. `undefined`: the read need not wait for them. */
 export function awaitMeasurements(
@@ -54,7 +52,7 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
   async function awaitAnswers(): Promise<void> {
     for (let waitMs = firstMs; waitMs >= 1; waitMs = step()) {
       // The first step of a login shortens the patience.
-      const limitMs = Math.min(waitMs, PEERS_MS, deadlineAt - operation.now);
+      const limitMs = Math.min(waitMs, SILENCE_MS.peer.connecting, deadlineAt - operation.now);
       const end = await wait(scope, signal, limitMs, Promise.race(awaited.values()));
       operation.now = scope.runtime.clock.now();
       if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return;
@@ -107,7 +105,7 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
     servableAt ??= operation.now;
     // The system of a frozen server still accepts the socket: its silence begins after that.
     const start = Math.max(since, Math.min(roleCheck.stageAt, since + LOOK_MS));
-    const lateAt = Math.max(start + PEERS_MS, servableAt + LOOK_MS);
+    const lateAt = Math.max(start + SILENCE_MS.peer.connecting, servableAt + LOOK_MS);
     return wanted.distance ? Math.min(lateAt, servableAt + preference.latencyWindowMs) : lateAt;
   }
 
@@ -117,7 +115,7 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
     // It has answered, and the primary is being asked.
     const comparedAt = (lagReading?.at ?? -Infinity) + COMPARISON_MS;
     return Math.max(since, roleCheck.stageAt, comparedAt) + patienceMs({
-      on: "connect",
+      on: "connecting",
       hasPeer,
       isReported: false,
       isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",

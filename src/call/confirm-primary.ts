@@ -10,7 +10,7 @@
 
 import { probe } from "../health/probes/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { awaitAnswers, isUnasked, RECHECK_MS } from "../topology/first-round.ts";
+import { awaitAnswers, isUnasked } from "../topology/first-round.ts";
 import {
   answerBy,
   awaitedReports,
@@ -20,7 +20,6 @@ import {
   isOutranked,
   isUnheard,
   knownAt,
-  NEARBY_MS,
   nearbyAnswerBy,
   RENEW_MS,
   rivalsOf,
@@ -35,11 +34,12 @@ import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
 import { isCold } from "../pool/rules/permits.ts";
 import { wait } from "../async/wait.ts";
 import { describeNow, describeServer } from "../health/server-description.ts";
+import { LOOK_MS, SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
 /** How often a round looks at logins that another request may have begun, and at the time (our choice). */
-const LOOK_MS = 5;
+const LOGIN_POLL_MS = 5;
 
 /**
  * What the call has to wait for before it is sent to the endpoint; `undefined`: nothing. The endpoint may have lost its
@@ -200,7 +200,11 @@ async function runRound(
     !scope.over && confirmation.round === round && primary.member.role === "primary";
   while (goesOn() && askWhatIsOpen(scope, primary, round, asked)) {
     const answers = [...asked.values()].flatMap(({ underWay }) => underWay ?? []);
-    await awaitAnswers(scope, round.waiting.size > 0 ? LOOK_MS : RECHECK_MS, Promise.race(answers));
+    await awaitAnswers(
+      scope,
+      round.waiting.size > 0 ? LOGIN_POLL_MS : LOOK_MS,
+      Promise.race(answers),
+    );
     // A later write takes a doubt up again.
     if (round.waiting.size === 0 && answers.length === 0) break;
   }
@@ -271,7 +275,7 @@ function askWhatIsOpen(
   // No login has brought the primary's report, and a rival takes longer than that would.
   if (
     isOpen && !isReported && pool.hasIdle &&
-    now - since >= NEARBY_MS + Math.min(load.roundTripMs ?? Infinity, load.latencyMs)
+    now - since >= SILENCE_MS.nearby + Math.min(load.roundTripMs ?? Infinity, load.latencyMs)
   ) {
     isAsking(primary);
   }

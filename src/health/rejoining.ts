@@ -9,9 +9,7 @@ import { wait } from "../async/wait.ts";
 import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
-
-/** How long a replica's probe waits for the primary's: a frozen primary must not hide a promotion (our choice). */
-const COMPARISON_MS = 500;
+import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 type Probe = (scope: HealthScope, endpoint: HealthEndpoint) => Promise<unknown>;
 
@@ -40,7 +38,7 @@ export function probeForComparison(
     return undefined;
   }
   scope.keep(probing);
-  return wait(scope, undefined, COMPARISON_MS, probing);
+  return wait(scope, undefined, SILENCE_MS.timeline, probing);
 }
 
 /** A probe that is under way may have read its position before the replica's was read. */

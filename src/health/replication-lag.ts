@@ -24,12 +24,10 @@ import {
 } from "./rules/replication-lag.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
 import { saidOf } from "./unavailable-reason.ts";
-
-/** How long the primary's position is waited for: the default of `probe.timeoutMs`. */
-const PRIMARY_MS = 1_000;
+import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** How long a comparison takes at most, if the replica answers. */
-export const COMPARISON_MS: number = PRIMARY_MS + 2 * TRANSIT_MS;
+export const COMPARISON_MS: number = SILENCE_MS.lag + 2 * TRANSIT_MS;
 
 /** A replica that was current this shortly before its primary stopped has all there is: three checks by default. */
 const LAST_CHECK_MS = 30_000;
@@ -47,7 +45,7 @@ export async function compareLag(
   if (endpoint.replication?.lacks === undefined) {
     const asking = Promise.all(primariesToAsk(client, endpoint).map((one) => probe(scope, one)));
     scope.keep(asking);
-    await wait(scope, undefined, PRIMARY_MS, asking);
+    await wait(scope, undefined, SILENCE_MS.lag, asking);
     if (scope.over || settleLag(client, endpoint, "primary")) return;
   }
   await wait(scope, undefined, TRANSIT_MS);

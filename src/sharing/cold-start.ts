@@ -14,11 +14,11 @@
 import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh, isStoreWell } from "./shared-state.ts";
 import { awaitMeasurements } from "../call/await-measurements.ts";
-import { NEARBY_MS } from "../topology/rules/confirmation.ts";
 import { tiersFor } from "../routing/selection-cache.ts";
 import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
 import { wait } from "../async/wait.ts";
 import { pickBest } from "../routing/ranking.ts";
+import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
@@ -61,7 +61,7 @@ async function poll(
   operation?: SharingOperation,
 ): Promise<void> {
   // With a store nearby, no login goes to a server that it knows to be down.
-  let logInAt = since + NEARBY_MS;
+  let logInAt = since + SILENCE_MS.nearby;
   for (
     let now = since;
     isColdStart(scope.client, now) && now < (operation?.deadlineAt ?? Infinity);

@@ -7,12 +7,10 @@
 
 import { wait } from "../async/wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
-import { answerBy, isFollowedBy, NEARBY_MS, type ProbeStage } from "./rules/confirmation.ts";
+import { answerBy, isFollowedBy, type ProbeStage } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
 import { CONFIRMED_MS } from "./rules/primary-contest.ts";
-
-/** How often a wait for probes looks at their stages, which may change in another request (our choice). */
-export const RECHECK_MS = 50;
+import { LOOK_MS, SILENCE_MS } from "./rules/silence-limits.ts";
 
 /** The endpoints whose probes are under way. */
 type Probes = ReadonlyMap<TopologyEndpoint, unknown>;
@@ -37,7 +35,7 @@ export async function awaitAnswers(
   const dueAt = clock.now() + limitMs;
   await wait(scope, undefined, limitMs, answers);
   const now = clock.now();
-  if (now - dueAt < RECHECK_MS) return;
+  if (now - dueAt < LOOK_MS) return;
   for (const { roleCheck } of scope.client.endpoints.values()) {
     roleCheck.stageAt = Math.min(now, roleCheck.stageAt + now - dueAt);
   }
@@ -96,7 +94,7 @@ export async function holdClaim(
   // If all others stream from it, only those nearby are waited for.
   const isFollowed = isFollowedBy(client.endpoints.size - 1, report);
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
-    await awaitAnswers(scope, isFollowed ? NEARBY_MS : RECHECK_MS, woken);
+    await awaitAnswers(scope, isFollowed ? SILENCE_MS.nearby : LOOK_MS, woken);
     if (isFollowed && round.claims.size === 1) break;
   }
   // A request that was closed ends no other one's wait.

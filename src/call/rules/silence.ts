@@ -1,30 +1,75 @@
 /**
- * How long a read waits for a silent endpoint before it starts on another one, as Happy Eyeballs does with addresses
- * (RFC 8305). Pure.
+ * What follows when an attempt has no answer: wait, copy or give up. Pure; `unanswered/silence-watcher.ts` makes the findings.
  *
  * @module
  */
 
-/** The time between two looks at an attempt that may be silent. Requests in Workers cannot wake each other. */
-export const LOOK_MS = 50;
-/** After this time without any answer, a health check tells a slow statement from a silent endpoint (our choice). */
-const ASK_MS = 150;
-/** What takes this many times as long as usual is late. */
-const SLOWER = 2;
-/** The part of a read's timeout that is kept for waking a second database (our choice). Each gets half of the rest. */
-export const WAKE_RESERVE_MS = 1_000;
+import { ENOUGH, type Pace } from "../../time/pace.ts";
+import { LOOK_MS, SILENCE_MS, SLOWER } from "../../topology/rules/silence-limits.ts";
 
-/** The wait before an endpoint that is as good: for a step of a connect, RFC 8305's Connection Attempt Delay. */
-const PEER_MS = { connect: 250, check: 200 };
-/** Before one that is less wanted: well over a round trip to the other side of the world (our choice). */
-const FALLBACK_MS = { connect: 650, check: 500 };
-/** The same for all steps of a first connect together, where the connector does not report them. */
-const WHOLE_CONNECT_MS = 2_500;
+/** What is known of an attempt without an answer, from the weakest evidence to the strongest. */
+export type Finding =
+  /** Nothing speaks against its server or its connection. */
+  | "slow"
+  /** Its server has become suspect, or its circuit has opened, by what others found. */
+  | "reported"
+  /** Its server or its connection has given no sign of life within a read's patience. */
+  | "overdue"
+  /** A health check of its server has failed. */
+  | "silent"
+  /** Its server answers, and has said twice that it is not running the statement. */
+  | "connectionLost"
+  /** Its endpoint answers again after a silence, and the statement does not. */
+  | "leftBehind"
+  /** It ran into a silence, and another server is the primary by now. */
+  | "superseded"
+  /** Its answer would be dropped (`replaced-primary.ts`). */
+  | "replaced";
+
+/** What is at stake for the call. */
+export interface Unanswered {
+  readonly isSent: boolean;
+  /** It does not write, or is idempotent, or has an idempotency key. */
+  readonly isRepeatable: boolean;
+  /** It may run on a second server at the same time. */
+  readonly mayCopy: boolean;
+  /** It would start again after the loss of its connection, without an error for its caller. */
+  readonly mayStartAgain: boolean;
+  /** It is no retry, and in no open transaction. */
+  readonly isFirstTry: boolean;
+  /** To leave a silent server would gain something. */
+  readonly hasAlternative: boolean;
+}
+
+export function decideSilence(finding: Finding, call: Unanswered): "wait" | "copy" | "giveUp" {
+  if (call.mayCopy && (finding === "overdue" || finding === "reported")) return "copy";
+  return givesUp(finding, call) ? "giveUp" : "wait";
+}
+
+function givesUp(finding: Finding, call: Unanswered): boolean {
+  if (finding === "replaced") return true;
+  // The outcome of a write that is given up is unknown.
+  if (finding === "slow" || (call.isSent && !call.isRepeatable)) return false;
+  switch (finding) {
+    case "reported":
+    case "overdue":
+      return !call.isSent;
+    case "silent":
+      return call.hasAlternative && (!call.isSent || call.mayStartAgain);
+    // The server says the same while TCP resends lost packets.
+    case "connectionLost":
+      return call.mayStartAgain && call.isFirstTry;
+    case "leftBehind":
+      return call.mayStartAgain;
+    case "superseded":
+      return true;
+  }
+}
 
 /** What an attempt waits for, and what is known of its endpoint. */
 export interface Wait {
   /** The next step of the pool's first connect, or the answer to a health check. */
-  readonly on: "connect" | "check";
+  readonly on: "connecting" | "asking";
   /** Whether another endpoint is as good for the read, and is not the primary. */
   readonly hasPeer: boolean;
   /** Whether the endpoint became suspect, or its circuit opened, after the attempt began. */
@@ -36,19 +81,28 @@ export interface Wait {
   readonly isAsleep: boolean;
 }
 
-/** How long the wait may last before the endpoint counts as silent. */
+/** How long a read waits before it starts on another endpoint, as Happy Eyeballs does with addresses (RFC 8305). */
 export function patienceMs(wait: Wait): number {
-  return Math.max(leastMs(wait), SLOWER * wait.usualMs);
+  return Math.max(leastMs(wait), SLOWER.read * wait.usualMs);
 }
 
 function leastMs({ on, hasPeer, isReported, isWholeConnect, isAsleep }: Wait): number {
   if (isReported) return LOOK_MS;
-  if (hasPeer) return PEER_MS[on];
-  if (isAsleep) return Infinity;
-  return isWholeConnect ? WHOLE_CONNECT_MS : FALLBACK_MS[on];
+  if (hasPeer) return SILENCE_MS.peer[on];
+  return isAsleep ? Infinity : SILENCE_MS.read[isWholeConnect ? "loggingIn" : on];
 }
 
-/** After how long without an answer the endpoint gets a health check, for a statement that usually takes `usualMs`. */
+/** After how long without an answer the endpoint gets a health check, for a read that usually takes `usualMs`. */
 export function askAfterMs(usualMs: number): number {
-  return Math.max(ASK_MS, SLOWER * usualMs);
+  return Math.max(SILENCE_MS.check, SLOWER.read * usualMs);
 }
+
+/** The time until a statement's first liveness check. With one fixed delay, a frozen server would hold up all for that long. */
+export function livenessDelayMs({ samples, usual }: Pace, mostMs: number): number {
+  if (samples < ENOUGH) return mostMs;
+  // A whole number: V8 allocates memory for each other one that is stored in an object.
+  return Math.min(mostMs, Math.max(SILENCE_MS.liveness, Math.ceil(SLOWER.liveness * usual)));
+}
+
+/** The part of a read's timeout that is kept for waking a second database (our choice). Each gets half of the rest. */
+export const WAKE_RESERVE_MS = 1_000;

@@ -1,5 +1,5 @@
 /**
- * Hedged read: another attempt starts on another endpoint when those under way are silent (`silence.ts`), or when the first
+ * Hedged read: another attempt starts on another endpoint when those under way are silent (`silence-watcher.ts`), or when the first
  * one takes longer than the option `hedge` allows. The first answer wins, and the other attempts are cancelled. If one
  * attempt fails, the others decide, unless the failure is final.
  *
@@ -11,10 +11,9 @@ import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "../rules/hedge.ts";
-import { LOOK_MS, WAKE_RESERVE_MS } from "../rules/silence.ts";
+import { type Finding, WAKE_RESERVE_MS } from "../rules/silence.ts";
 import type { Attempt } from "../attempt.ts";
 import type { AttemptError } from "../running-attempt.ts";
-import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
 import { attributeFailure } from "../attribute-failure.ts";
 import { elsewhere, hasPeer, selectHedgeEndpoint } from "../../routing/select-endpoint.ts";
 import { closedUnderway } from "../prepare-operation.ts";
@@ -22,15 +21,16 @@ import { reportEndpointFailure, reportOvertaken } from "../../health/record-atte
 import { tellAttempt } from "../../observability/trace.ts";
 import { classifyAttempt } from "../local-failure.ts";
 import { recordLostCopy, rememberWrite } from "../retry/second-copy.ts";
-import { type Silence, SilenceWatch } from "./silence.ts";
 import type { CallClient, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { MAX_CRASHES, suspectedCrashes } from "../retry/crashes.ts";
 import { createAttempt } from "../begin-attempt.ts";
 import type { OverdueListener } from "../attempt-timer.ts";
 import { quietly } from "../../model/quietly.ts";
-import { describeServer } from "../../health/server-description.ts";
+import { describeNow, describeServer } from "../../health/server-description.ts";
 import { suspect } from "../../health/health-state.ts";
+import { actOn, SilenceWatcher } from "./silence-watcher.ts";
+import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -48,10 +48,9 @@ export class HedgedRead<R> implements OverdueListener {
   #resolve!: (answer: Answer<R>) => void;
   #reject!: (reason: AttemptError) => void;
   readonly #first: Attempt<R>;
-  #wasSuspect = false;
   /** The delay that the option `hedge` asks for, until it is over. */
   #delayMs: number | undefined;
-  #running: Map<Attempt<R>, SilenceWatch> | undefined;
+  #running: Map<Attempt<R>, SilenceWatcher> | undefined;
   /** The later attempts, and how long the read had waited before each. */
   #hedges: Map<Attempt<R>, number> | undefined;
   /** A copy was refused because it writes. */
@@ -66,7 +65,6 @@ export class HedgedRead<R> implements OverdueListener {
     this.#resolve = resolve;
     this.#reject = reject;
     const { endpoint, operation, timer, operation: { scope: { client } } } = this.#first;
-    this.#wasSuspect = describeServer(client, endpoint, operation.now).isSuspect;
     this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
     timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
     this.#first.start(resolve, reject);
@@ -76,9 +74,7 @@ export class HedgedRead<R> implements OverdueListener {
   overdue(now: number, dueAt: number, current: Attempt<R>): number {
     const operation = this.#operation;
     const { client } = operation.scope;
-    const running = this.#running ??= new Map([
-      [current, new SilenceWatch(current, this.#wasSuspect)],
-    ]);
+    const running = this.#running ??= new Map([[current, current.timer.watcher]]);
     const tried = [...operation.tried, ...[...running.keys()].map(({ endpoint }) => endpoint.id)];
     const crashes = suspectedCrashes(operation.breaks ??= []);
     const view: Operation = { ...operation, now, tried };
@@ -93,7 +89,7 @@ export class HedgedRead<R> implements OverdueListener {
     });
     if (decision === "wait") return now + 1;
     if (decision === "leave" && running.size === 1) return Infinity;
-    const watch = running.get(current) as SilenceWatch;
+    const { watcher } = current.timer;
     const isLast = [...running.keys()].at(-1) === current;
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
     // A frozen one looks the same, so it must not use up the timeout.
@@ -104,13 +100,14 @@ export class HedgedRead<R> implements OverdueListener {
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
-    const lookAt = now + watch.look(now, isBrief);
+    const lookAt = now + watcher.look(now, isBrief);
     if (decision === "leave") return lookAt;
     const delayMs = this.#delayMs ?? Infinity;
-    if (isLast && [...running.values()].every(({ silence }) => silence !== undefined)) {
+    if (isLast && [...running.values()].every(({ finding }) => finding !== "slow")) {
       const afterMs = Math.round(now - this.#first.waitsSince);
-      const isSent = mayCopy && this.#send(isBrief ? amongAwake : view, afterMs, true);
-      if (!isSent && running.size === 1) moveIfUnsent(current, watch.silence);
+      const isCopied = mayCopy && actOn(watcher.finding, current, true) === "copy" &&
+        this.#send(isBrief ? amongAwake : view, afterMs, true);
+      if (!isCopied && running.size === 1) actOn(watcher.finding, current);
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
     else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;
@@ -127,16 +124,13 @@ export class HedgedRead<R> implements OverdueListener {
     view.isSecondCopy ||= view.pinnedConnection === undefined;
     view.isPositionChecked = false;
     const hedge = createAttempt<R>(endpoint, view);
-    this.#running?.set(
-      hedge,
-      new SilenceWatch(hedge, describeServer(client, endpoint, view.now).isSuspect),
-    );
+    hedge.timer.notify(this, view.now + LOOK_MS);
+    this.#running?.set(hedge, hedge.timer.watcher);
     (this.#hedges ??= new Map()).set(hedge, afterMs);
     // The first attempt no longer decides alone.
     this.#first.resolve = (answer) => this.#answered(answer, this.#first);
     this.#first.reject = (reason) => this.#failed(reason, this.#first);
     this.#emit(hedge, afterMs);
-    hedge.timer.notify(this, view.now + LOOK_MS);
     hedge.start((answer) => this.#answered(answer, hedge), (reason) => this.#failed(reason, hedge));
     return true;
   }
@@ -184,8 +178,8 @@ export class HedgedRead<R> implements OverdueListener {
   #finish(current: Attempt<R>, isAnswered: boolean): void {
     const call = this.#operation;
     const { endpoint, operation } = current;
-    for (const [other, { silence }] of this.#running ?? []) {
-      if (!other.isSettled) this.#cancel(other, silence);
+    for (const [other, { finding }] of this.#running ?? []) {
+      if (!other.isSettled) this.#cancel(other, finding);
     }
     call.endpoint = endpoint;
     call.now = operation.now;
@@ -200,16 +194,16 @@ export class HedgedRead<R> implements OverdueListener {
     }
   }
 
-  #cancel(loser: Attempt<R>, silence: Silence | undefined): void {
+  #cancel(loser: Attempt<R>, finding: Finding): void {
     const { endpoint, operation } = loser;
     const { scope, scope: { client }, circuitRound: round, pinnedConnection } = operation;
     // A second copy cannot write, so a first one that a replica refuses as a write may still go to the primary.
     const isHarmless = pinnedConnection !== undefined || (loser !== this.#first && this.#isWrite);
     if (loser.cancel() && !isHarmless) this.#operation.mayHaveRun = true;
     tellAttempt(operation, endpoint, undefined, true);
-    if (silence !== undefined) scope.poolOf(endpoint).cancelUnwantedConnects();
-    if (silence === "observed") reportSilent(client, endpoint, round);
-    else if (silence === undefined && loser === this.#first && operation.hedge !== undefined) {
+    if (finding !== "slow") scope.poolOf(endpoint).cancelUnwantedConnects();
+    if (finding === "overdue") reportSilent(client, endpoint, round);
+    else if (finding === "slow" && loser === this.#first && operation.hedge !== undefined) {
       client.hooks.hedging?.overtaken(client, endpoint, operation);
     } else reportOvertaken(client, endpoint, round);
   }
@@ -231,18 +225,9 @@ function mayRunTwice({ safety, refusesHedge, batch, isScript, plan }: Operation)
   return batch !== undefined || plan.classification.statements <= 1;
 }
 
-/** A read that can have no second copy is retried elsewhere, if it still waits for a connection. */
-function moveIfUnsent<R>(attempt: Attempt<R>, silence: Silence | undefined): void {
-  const { endpoint, operation, lease } = attempt;
-  if (lease !== undefined) return;
-  const observed = silence === "observed" ? endpointSilent(operation, false) : undefined;
-  attempt.giveUp(observed ?? noLongerServes(endpoint, "unavailable"));
-  operation.scope.poolOf(endpoint).cancelUnwantedConnects();
-}
-
 /** One pause of a server overtakes all its reads together: that makes it suspect, and opens no circuit. A trial fails. */
 function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: number): void {
-  if (endpoint.circuit.phase !== "closed") {
+  if (describeNow(client, endpoint).phase !== "closed") {
     reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
   } else suspect(client, endpoint);
 }

@@ -14,10 +14,10 @@ import { askOverAny } from "../../health/probes/ask-over-any-connection.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { LOOK_MS } from "../rules/silence.ts";
 import type { CallScope, IdleQuestion, Operation } from "../state.ts";
 import type { Backend } from "../../ports/connector.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
+import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 
 /** The server has to report the connection as idle twice, this far apart, with nothing received in between (our choice). */
 const APART_MS = 500;
@@ -48,18 +48,19 @@ export function sharedCheckMs(endpoint: HealthEndpoint, { scope }: Operation, no
   return Math.min((now - movedAt) / 3, 0.8 * MAX_CHECK_PAUSE_MS);
 }
 
-/** Resolves to a failure if the connection seems lost, and closes the idle ones then. */
-export async function findLost(
-  attempt: RunningAttempt,
-  lease: Lease,
-): Promise<Failure | undefined> {
+/** Whether the connection seems lost. Closes the idle ones then. */
+export async function findLost(attempt: RunningAttempt, lease: Lease): Promise<boolean> {
   const { endpoint, operation, operation: { scope } } = attempt;
   const doubtedAt = scope.runtime.clock.now();
   // An older answer is enough to see that the server works on the statement, but not that it does not.
   const since = doubtedAt - Math.max(FRESH_MS, sharedCheckMs(endpoint, operation, doubtedAt));
-  if (!(await seemsLost(attempt, lease, since, APART_MS))) return undefined;
-  if (!(await seemsLost(attempt, lease, doubtedAt + APART_MS - FRESH_MS))) return undefined;
+  if (!(await seemsLost(attempt, lease, since, APART_MS))) return false;
+  if (!(await seemsLost(attempt, lease, doubtedAt + APART_MS - FRESH_MS))) return false;
   closeIdleSince(scope.poolOf(endpoint), doubtedAt);
+  return true;
+}
+
+export function connectionDropped(endpoint: HealthEndpoint): Failure {
   return noResponse(
     `The connection to endpoint "${endpoint.id}" was dropped silently: the endpoint answers, but is not running the statement`,
   );

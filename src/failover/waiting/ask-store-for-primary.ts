@@ -9,6 +9,7 @@
 import { isSyncing } from "../../sharing/shared-state.ts";
 import type { SharedState } from "../../sharing/state.ts";
 import type { FailoverClient } from "../state.ts";
+import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
 /** Between two requests to the store, where there are few isolates: a quarter of a search round's pause (our choice). */
 const PAUSE_MS = 25;
@@ -16,8 +17,6 @@ const PAUSE_MS = 25;
 const MAX_PAUSE_MS = 100;
 /** Most failovers are over by then. If not, the store may have no connection to the database. */
 const LASTS_MS = 2_000;
-/** A store that has been silent for so long may have failed together with the primary. */
-const SILENT_MS = 300;
 
 /** The store to ask for the new primary; `undefined`: the endpoints are to be probed instead. */
 export function storeToAsk(client: FailoverClient, now: number): SharedState | undefined {
@@ -30,7 +29,7 @@ export function storeToAsk(client: FailoverClient, now: number): SharedState | u
   // Not `searchingSince`: each call that begins to wait sets that anew.
   const since = waitQueue.buffer.phase === "idle" ? now : waitQueue.buffer.since;
   const isInTime = now - since < LASTS_MS &&
-    now - Math.max(since, sharedState.answeredAt) < SILENT_MS;
+    now - Math.max(since, sharedState.answeredAt) < SILENCE_MS.store;
   return isInTime && sharedState.cached.spreadMs <= MAX_PAUSE_MS ? sharedState : undefined;
 }
 

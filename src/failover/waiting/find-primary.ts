@@ -10,9 +10,7 @@ import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
-
-/** How long a search goes on once the known primary has answered (our choice). */
-const GRACE_MS = 200;
+import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
 /**
  * Probes all endpoints for the primary, in one search at a time. Resolves when all have answered or timed out, or a moment
@@ -64,7 +62,7 @@ function allOrFirst(scope: FailoverScope): Promise<void> {
         if (!alive || endpoint.member.role !== "primary") return;
         // A claim of the first round has waited for the other endpoints already.
         const wasHeld = (scope.client.firstRound?.since ?? -Infinity) >= startedAt;
-        await wait(scope, undefined, wasHeld ? 0 : GRACE_MS);
+        await wait(scope, undefined, wasHeld ? 0 : SILENCE_MS.search);
         resolve();
       });
     }

@@ -28,10 +28,9 @@ import { followLogin, noteStage } from "../../topology/first-round.ts";
 import { recordError } from "../unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
+import { SLOWER } from "../../topology/rules/silence-limits.ts";
 
-/** An endpoint that takes seconds to answer calls gets this many times as long for a probe … */
-const SLOWER = 3;
-/** … but at most this many times the timeout. */
+/** A slow endpoint gets longer for a probe, but at most this many times the timeout. */
 const MOST_TIMEOUTS = 10;
 /**
  * How long a probe waits at least for a connection in use when no new one can be opened: most are
@@ -139,7 +138,7 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
  */
 function checkLimitMs({ settings }: HealthClient, { member, connector }: HealthEndpoint): number {
   const { timeoutMs } = settings.probe;
-  const slowMs = Math.min(SLOWER * member.load.latencyMs, MOST_TIMEOUTS * timeoutMs);
+  const slowMs = Math.min(SLOWER.probe * member.load.latencyMs, MOST_TIMEOUTS * timeoutMs);
   const wakingMs = connector.scalesToZero === true ? settings.pool.connectTimeoutMs : 0;
   return Math.max(timeoutMs, slowMs, wakingMs);
 }
@@ -179,7 +178,7 @@ async function askInUse(
   if (!isRefused || !isAnyUsable(pool.leases)) return undefined;
   // A request has few connections, and its own calls wait for them.
   if (!scope.isRequest) {
-    const usualMs = SLOWER * endpoint.member.load.latencyMs;
+    const usualMs = SLOWER.probe * endpoint.member.load.latencyMs;
     // While the connect was without an answer, the open connections had time to answer.
     const elapsedMs = bound.clock.now() - startedAt;
     const limitMs = Math.min(bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;

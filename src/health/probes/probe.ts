@@ -51,12 +51,8 @@ import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { mayHaveMoved } from "../../topology/rules/system-identifier.ts";
 import { undecidedPrimary } from "../../topology/same-server.ts";
 import { describeNow } from "../server-description.ts";
+import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
-/**
- * A primary that has not answered a probe for this long is in doubt: most answer within a
- * millisecond (our choice).
- */
-const SLOW_PRIMARY_MS = 250;
 /**
  * A refusal of writes counts as a new one if the endpoint's last probe is older than this (our
  * choice).
@@ -319,7 +315,7 @@ function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {
 function reportSlowPrimary(scope: HealthScope, endpoint: HealthEndpoint): Timer | undefined {
   const { failoverMemory: { slowPrimaryWatch }, runtime: { clock } } = scope.client;
   if (slowPrimaryWatch === undefined || endpoint.member.role !== "primary") return undefined;
-  return afterAwake(clock, SLOW_PRIMARY_MS, () => slowPrimaryWatch.begin(endpoint, scope));
+  return afterAwake(clock, SILENCE_MS.failover, () => slowPrimaryWatch.begin(endpoint, scope));
 }
 
 /**

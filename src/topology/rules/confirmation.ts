@@ -10,27 +10,12 @@ import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { undecidedBy } from "./primary-claims.ts";
 import { BRIEF_MS, CONFIRMED_MS, IDLE_BYTES } from "./primary-contest.ts";
+import { SILENCE_MS } from "./silence-limits.ts";
 
 /** A write renews a confirmation of this age, and does not wait for that. */
 export const RENEW_MS: number = CONFIRMED_MS / 2;
 
-/** How long a server may be silent at each stage of a probe before a write goes on without its answer (our choices). */
-const PATIENCE_MS = {
-  /** Over an open connection: a probe gives that up sooner, and connects. */
-  asking: 1_000,
-  /** More than a round trip between continents. */
-  connecting: 450,
-  /** The connector tells nothing before the login is complete, which takes up to six round trips. */
-  loggingIn: 2_000,
-  answering: 1_500,
-  /** Its claim waits for the other servers (`first-round.ts`). */
-  answered: 10_000,
-} as const;
-
-/** A server in the same region answers within this time (our choice). */
-export const NEARBY_MS = 25;
-
-export type ProbeStage = keyof typeof PATIENCE_MS;
+export type ProbeStage = keyof typeof SILENCE_MS.write;
 
 /** When an endpoint was asked for its role. Plain data, which requests share. */
 export interface RoleCheck {
@@ -83,7 +68,7 @@ export function isFollowedBy(count: number, report: RoleReport): boolean {
 export function nearbyAnswerBy(check: RoleCheck, since: number, neededUntil: number): number {
   if (check.stage === "answered") return answerBy(check, since);
   return (check.stage === "answering" || check.stage === "loggingIn" ? neededUntil : since) +
-    NEARBY_MS;
+    SILENCE_MS.nearby;
 }
 
 /** When this client or another one last asked the rival. */
@@ -143,6 +128,6 @@ export function answerBy(
   latest: number = Infinity,
 ): number {
   // An older probe was cut off with its request, or frozen with its process.
-  const until = (stageAt > since - CONFIRMED_MS ? stageAt : since) + PATIENCE_MS[stage];
+  const until = (stageAt > since - CONFIRMED_MS ? stageAt : since) + SILENCE_MS.write[stage];
   return stage === "answering" || stage === "answered" ? until : Math.min(until, latest);
 }

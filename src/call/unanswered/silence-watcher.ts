@@ -1,0 +1,278 @@
+/**
+ * Watches one attempt without an answer: has its server checked, then asks the server about the connection. What follows from
+ * a finding is decided in `rules/silence.ts`.
+ *
+ * A copy costs little, so `look` finds a read overdue while its health check is still under way. To give a statement up
+ * needs more, so `check` waits for the result: the silence may be a stall of the server, or a slow login of the check.
+ *
+ * @module
+ */
+
+import { answeredAt } from "../../topology/split-brain.ts";
+import {
+  askAfterMs,
+  decideSilence,
+  type Finding,
+  livenessDelayMs,
+  patienceMs,
+  type Wait,
+} from "../rules/silence.ts";
+import type { RunningAttempt } from "../running-attempt.ts";
+import { describeNow, describeServer } from "../../health/server-description.ts";
+import { hasOpenedSince, reportProbeSuccess } from "../../health/record-attempt.ts";
+import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
+import { primaryReplaced, REPLACEMENT_CHECK_MS } from "../replaced-primary.ts";
+import { isCold } from "../../pool/rules/permits.ts";
+import { isAlive } from "../../health/probes/probe.ts";
+import {
+  connectionDropped,
+  findLost,
+  MAX_CHECK_PAUSE_MS,
+  seemsLost,
+  sharedCheckMs,
+} from "./lost-connection.ts";
+import { inDoubtFrom } from "../../pool/rules/replacement.ts";
+import { requestSuccessor } from "../../health/probes/requests.ts";
+import { pauseByAge } from "../../health/rules/probe-schedule.ts";
+import type { Lease } from "../../pool/lease.ts";
+import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
+import { isBriefStall } from "../../health/stall.ts";
+import { elsewhere } from "../../routing/select-endpoint.ts";
+
+/** Made when an attempt is first late, which most never are. */
+export class SilenceWatcher {
+  readonly #attempt: RunningAttempt;
+  readonly #wasSuspect: boolean;
+  /** As it was before: each read that is overtaken makes the endpoint look slower. */
+  readonly #latencyMs: number;
+  /** The health check of `look`. */
+  #question: "unasked" | "unanswered" | "answered" | "connectionLost" = "unasked";
+  #askedAt = 0;
+  /** What the last look found, and the endpoint's last sign of life before it. */
+  #found: Finding = "slow";
+  #foundAfter = 0;
+  /** The pause between two liveness checks. It doubles, so a long statement causes few. 0: there was none yet. */
+  #pauseMs = 0;
+  #checkAt = 0;
+  #isCheckingConnection = false;
+  /** What the connection had received at its first check, and the server that the endpoint led to. */
+  #received: number | undefined;
+  #server: string | undefined;
+  /** When a health check first and last failed, and since when the endpoint answers again. */
+  #silence: { readonly since: number; readonly at: number; backAt?: number } | undefined;
+
+  constructor(attempt: RunningAttempt, wasSuspect: boolean) {
+    this.#attempt = attempt;
+    this.#wasSuspect = wasSuspect;
+    this.#latencyMs = attempt.endpoint.member.load.latencyMs;
+  }
+
+  /** What the last look found, unless the endpoint has answered since. */
+  get finding(): Finding {
+    const isOver = this.#found === "overdue" && this.#question !== "connectionLost" &&
+      this.#heardAt() > this.#foundAfter;
+    return isOver ? "slow" : this.#found;
+  }
+
+  /** For a read that another endpoint could serve: updates `finding`, and returns the time until the next look. */
+  look(now: number, hasPeer: boolean): number {
+    const { endpoint, operation, lease, timer } = this.#attempt;
+    const { isSuspect, sleep } = describeServer(operation.scope.client, endpoint, now);
+    const isReported = hasOpenedSince(endpoint, operation) || (isSuspect && !this.#wasSuspect);
+    const known = { hasPeer, isReported, isAsleep: sleep === "mayBeAsleep" };
+    const leftMs = isReported && lease === undefined ? 0 : this.#patienceLeftMs(now, known);
+    if (leftMs >= 1) this.#found = "slow";
+    else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
+    this.#foundAfter = this.#heardAt();
+    // Thousands of calls may wait in a queue: the longer they do, the rarer they look.
+    const pauseMs = Math.max(LOOK_MS, timer.ranMs(now) / 4);
+    return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
+  }
+
+  /** For any statement: begins the liveness check if one is due, and returns the time until the next call. */
+  check(now: number): number {
+    this.#followSilence(now);
+    if (now + 1 > this.#checkAt && !this.#attempt.isSettled) this.#checkServer(now);
+    const leftMs = this.#checkAt - now;
+    // Thousands of calls may wait in the queue of an endpoint that answers.
+    const isQueued = this.#attempt.lease === undefined && this.#silence === undefined;
+    return isQueued ? leftMs : Math.min(leftMs, REPLACEMENT_CHECK_MS);
+  }
+
+  /**
+   * While the first connection is opened, each step of the connect is a sign of life. After that a missing answer may be a
+   * slow statement or a full pool, so a health check has to go unanswered as well.
+   */
+  #patienceLeftMs(now: number, known: Pick<Wait, "hasPeer" | "isReported" | "isAsleep">): number {
+    const { endpoint, pool, timer, operation: { scope, plan } } = this.#attempt;
+    const { connector, answered, pool: { counts: { connectMs } } } = endpoint;
+    // No connect has begun, as in the pause at a full server.
+    if (pool.size === 0) return Infinity;
+    const awakeMs = (since: number): number =>
+      now - since - scope.client.deadlineTimers.blockedMs(since, now);
+    const heardAt = this.#heardAt();
+    const quietMs = Math.min(timer.ranMs(now), awakeMs(heardAt));
+    const isConnecting = this.#question === "unasked" && isCold(pool.permits);
+    const limitMs = patienceMs({
+      ...known,
+      on: isConnecting ? "connecting" : "asking",
+      // Over HTTP the connect is a part of the first request.
+      isWholeConnect: isConnecting
+        ? connectMs === undefined && pool.progressAt === -Infinity
+        : connector.transport === "http" && answered === 0,
+      usualMs: (connectMs ?? 0) + (isConnecting || known.isReported ? 0 : this.#latencyMs),
+    });
+    if (isConnecting) return limitMs - quietMs;
+    if (this.#question === "connectionLost") return 0;
+    // From here on the liveness checks are enough.
+    if (this.#question === "answered" || limitMs === Infinity) return Infinity;
+    // The first request to a service includes DNS and TLS. Half of the wait then passes before the check.
+    const graceMs = connector.hasFixedRole && answered === 0 && !known.hasPeer ? limitMs / 2 : 0;
+    if (this.#question === "unasked") {
+      const untilAskMs = graceMs + askAfterMs(plan.pace.usual || (connectMs ?? 0) / 2) - quietMs;
+      if (untilAskMs >= 1) return untilAskMs;
+      scope.keep(this.#ask(now));
+    }
+    return limitMs - graceMs - awakeMs(Math.max(heardAt, this.#askedAt));
+  }
+
+  async #ask(now: number): Promise<void> {
+    const { endpoint, operation, lease } = this.#attempt;
+    this.#question = "unanswered";
+    this.#askedAt = now;
+    if (!(await isAlive(operation.scope, endpoint))) return;
+    this.#question = "answered";
+    if (lease === undefined || this.#attempt.isSettled) return;
+    if (await seemsLost(this.#attempt, lease, now)) this.#question = "connectionLost";
+  }
+
+  /** A pooler accepts logins without its server: they are no sign of life once a statement or a check was sent. */
+  #heardAt(): number {
+    const { endpoint, pool, lease } = this.#attempt;
+    const countsLogins = lease === undefined && this.#question === "unasked";
+    return Math.max(answeredAt(endpoint), countsLogins ? pool.progressAt : -Infinity);
+  }
+
+  /** An endpoint that answered other calls just now is alive: then only this connection can be lost. */
+  #checkServer(now: number): void {
+    const { endpoint, operation, operation: { scope, plan }, lease } = this.#attempt;
+    const { doubtAfterMs } = scope.client.settings.probe;
+    const delayMs = livenessDelayMs(plan.pace, doubtAfterMs);
+    if (this.#pauseMs === 0) this.#server = endpoint.member.said?.report.server;
+    const probeAgeMs = now - endpoint.shared.probedAt;
+    // Without this, every slow statement of a busy server would cause probes.
+    const isBusy = now - endpoint.answeredAt < delayMs ||
+      probeAgeMs < sharedCheckMs(endpoint, operation, now);
+    if (lease !== undefined || !(isBusy || probeAgeMs < doubtAfterMs)) {
+      const asked = isBusy ? Promise.resolve(true) : isAlive(scope, endpoint);
+      scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
+    }
+    const maxMs = lease?.connection.backend === undefined ? Infinity : MAX_CHECK_PAUSE_MS;
+    const lastMs = this.#pauseMs || delayMs;
+    this.#pauseMs = Math.min(2 * lastMs, Math.max(maxMs, lastMs));
+    this.#checkAt = now + this.#pauseMs;
+  }
+
+  async #checkConnection(): Promise<void> {
+    const attempt = this.#attempt;
+    const { endpoint, lease, operation: { scope: { client }, circuitRound } } = attempt;
+    if (lease === undefined || attempt.isSettled || this.#isCheckingConnection) return;
+    // The probe serves as the trial, or one long statement would keep all other calls from a server that is back.
+    const isOnTrial = describeNow(client, endpoint).phase === "halfOpen";
+    if (isOnTrial && client.settings.circuit.slowCallRatio === undefined) {
+      reportProbeSuccess(client, endpoint, circuitRound);
+    }
+    const received = lease.connection.backend?.received;
+    // A result that has begun to arrive would take as long on another connection.
+    if (received !== (this.#received ??= received)) return;
+    this.#isCheckingConnection = true;
+    const isLost = await findLost(attempt, lease);
+    this.#isCheckingConnection = false;
+    if (isLost && attempt.lease === lease) actOn("connectionLost", attempt);
+  }
+
+  #onSilence(): void {
+    const now = this.#attempt.pool.clock.now();
+    this.#silence = { since: this.#silence?.since ?? now, at: now };
+    if (!this.#attempt.isSettled) this.#followSilence(now);
+  }
+
+  #followSilence(now: number): void {
+    const silence = this.#silence;
+    if (silence === undefined) return;
+    const { endpoint, operation: { scope, scope: { client } }, lease } = this.#attempt;
+    const { timeoutMs } = client.settings.probe;
+    const isSuperseded = lease !== undefined && endpoint.replacement !== undefined &&
+      inDoubtFrom(endpoint.replacement, lease.connection.backend?.server, lease.boundAt) < Infinity;
+    if (answeredAt(endpoint) > silence.at) {
+      silence.backAt ??= this.#checkAt = now;
+      // A statement that is sent later has nothing to do with this silence.
+      if (lease === undefined || lease.idleSince > silence.at) this.#silence = undefined;
+      else if (now - silence.backAt >= timeoutMs) {
+        actOn(isSuperseded ? "superseded" : this.#findAfterReturn(lease), this.#attempt);
+      }
+    } else if (actOn(isSuperseded ? "superseded" : "silent", this.#attempt) === "wait") {
+      requestSuccessor(
+        scope,
+        endpoint,
+        pauseByAge(now - silence.since, REPLACEMENT_CHECK_MS, timeoutMs),
+      );
+    }
+  }
+
+  /** The endpoint answers again, and the statement does not. */
+  #findAfterReturn({ connection: { backend } }: Lease): Finding {
+    const { endpoint: { member: { role, said } }, operation: { scope, plan } } = this.#attempt;
+    const [own, present] = [backend?.server ?? this.#server, said?.report.server];
+    const isNamed = own !== undefined && present !== undefined;
+    // Its address leads to another server now, as after a failover that keeps the timeline.
+    if (isNamed && own !== present) return role === "primary" ? "superseded" : "leftBehind";
+    // Where the server cannot be asked about the connection, a new one is the better chance.
+    const { doubtAfterMs } = scope.client.settings.probe;
+    const isUsuallyFast = livenessDelayMs(plan.pace, doubtAfterMs) < doubtAfterMs;
+    return backend === undefined && (!isNamed || isUsuallyFast) ? "leftBehind" : "slow";
+  }
+}
+
+/** Decides about a finding, and gives the attempt up if that is the answer. A copy is for the caller to send. */
+export function actOn(
+  finding: Finding,
+  attempt: RunningAttempt,
+  mayCopy = false,
+): ReturnType<typeof decideSilence> {
+  const { operation, lease } = attempt;
+  const { scope: { client }, pinnedConnection: pinned } = operation;
+  const decision = decideSilence(finding, {
+    isSent: lease !== undefined,
+    isRepeatable: operation.safety !== "write" || operation.hasIdempotencyKey,
+    mayCopy,
+    mayStartAgain: pinned?.lease === undefined
+      ? client.settings.execution.retry.maxAttempts > 1
+      : pinned.mayStartAgain?.() === true,
+    isFirstTry: operation.lostAttempts === 0 && lease?.connection.inTransaction !== true,
+    hasAlternative: finding === "silent" && hasAlternative(attempt),
+  });
+  if (decision === "giveUp") giveUp(finding, attempt);
+  return decision;
+}
+
+function giveUp(finding: Finding, attempt: RunningAttempt): void {
+  const { endpoint, pool, lease } = attempt;
+  if (finding === "connectionLost" && lease) attempt.failed(lease, connectionDropped(endpoint));
+  else if (finding === "replaced") attempt.giveUp(primaryReplaced("unknown"));
+  else if (finding === "reported") attempt.giveUp(noLongerServes(attempt, "unavailable"));
+  else attempt.giveUp(endpointSilent(lease !== undefined));
+  if (finding === "reported" || finding === "overdue") pool.cancelUnwantedConnects();
+}
+
+/** A call that was not sent can also wait for an endpoint. One that was needs another that is not in doubt itself. */
+function hasAlternative({ endpoint, operation, pool, lease }: RunningAttempt): boolean {
+  const { scope: { client }, pinnedConnection } = operation;
+  const now = pool.clock.now();
+  if (lease === undefined) return !isBriefStall(client, endpoint, now);
+  const tried = [...client.endpoints.values()]
+    .filter((one) => one === endpoint || describeServer(client, one, now).isSuspect).map(({ id }) =>
+      id
+    );
+  return elsewhere(client, { ...(pinnedConnection?.routedAs ?? operation), now, tried });
+}
