@@ -14,15 +14,14 @@ import {
   endedAtQuestion,
   presumeFor,
   withdrawPresumption,
-} from "./check-role.ts";
+} from "./selection/check-role.ts";
 import { createAttempt } from "./begin-attempt.ts";
 import { HedgedRead, mayHedge } from "./unanswered/hedge.ts";
-import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
-import { awaitConfirmation } from "./confirm-primary.ts";
+import { awaitConfirmation } from "./selection/confirm-primary.ts";
 import { decideRetry, passFullServer } from "./retry/decide-retry.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
@@ -31,6 +30,8 @@ import { classifyAttempt } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
+import { missingMeasurements } from "./selection/measurements.ts";
+import { awaitFacts } from "./selection/await-facts.ts";
 
 /**
  * Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline.
@@ -81,8 +82,8 @@ async function run<R>(
     for (;;) {
       ready = client.hooks.beforeSelection?.(client, operation);
       if (ready !== undefined) await ready;
-      ready = awaitMeasurements(client, operation);
-      if (ready !== undefined) await ready;
+      const unmeasured = missingMeasurements(client, operation);
+      if (unmeasured !== undefined) await awaitFacts(operation, unmeasured);
       const chosen = selectEndpoint(client, operation); // route → balance → admit
       if ("because" in chosen) {
         await awaitEndpoint(client, operation, chosen);

@@ -9,7 +9,7 @@ import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
-import { roleQuestion } from "./check-role.ts";
+import { roleQuestion } from "./selection/check-role.ts";
 import { endLocks, mayLock } from "./end-locks.ts";
 import { runOn } from "./operation.ts";
 import type { Operation } from "./state.ts";

@@ -35,6 +35,8 @@ import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { RunRequest } from "../pool/send.ts";
+import type { AbortListeners } from "../async/abort-listeners.ts";
+import type { WaitEnd } from "../async/wait.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings {
@@ -62,8 +64,34 @@ export interface CallScope extends HealthScope {
     /** The last question to each endpoint about the connections in use (`lost-connection.ts`). */
     readonly idleQueries: WeakMap<HealthEndpoint, IdleQuestion>;
     readonly confirmation: Confirmation;
+    /** Of the calls that wait for facts: thousands may share one signal. */
+    readonly abortListeners: AbortListeners;
   };
   poolOf(endpoint: HealthEndpoint): Pool;
+}
+
+/** What selection may have to wait for, in the order in which it needs them. */
+export type Fact =
+  | "sharedState"
+  | "measurements"
+  | "endpoint"
+  | "role"
+  | "confirmation"
+  | "bookmark";
+
+/** What selection lacks before it can name a server, and how long that is waited for (`selection/await-facts.ts`). */
+export interface MissingFacts {
+  readonly lacks: Fact;
+  readonly limitMs: number;
+  /** The server that the call would get. If the wait fails, that counts as an unsent attempt there. */
+  readonly candidate?: HealthEndpoint;
+  /**
+   * Asks for the facts. The wait ends when the promise settles, or at `wake`. Absent: the call polls, because the facts may
+   * arrive in another request, and requests in Workers cannot wake each other.
+   */
+  readonly request?: ((wake: () => void) => Promise<unknown> | undefined) | undefined;
+  /** The wait has ended: returns what the call still waits for before it selects again, or throws the call's error. */
+  readonly review?: (end: WaitEnd) => MissingFacts | Promise<void> | undefined;
 }
 
 /** Whether writes may go to the primary (`confirm-primary.ts`). */

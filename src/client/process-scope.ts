@@ -12,6 +12,7 @@ import type { ClientState, EndpointState, IoScope, ScopeSource } from "./client-
 import { suspensionOf } from "./suspension.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import { ignore } from "../observability/event-bus.ts";
+import { AbortListeners } from "../async/abort-listeners.ts";
 
 /** The scope of all calls, or of one session whose background work goes to `waitUntil`. */
 export class ProcessScope implements IoScope, ScopeSource {
@@ -80,6 +81,7 @@ export function nothingPending(): IoScope["pending"] {
     probes: new Map(),
     positionQueries: { underway: undefined, next: undefined },
     idleQueries: new WeakMap(),
+    abortListeners: new AbortListeners(),
     confirmation: { renewAt: -Infinity, topology: undefined, round: undefined },
   };
 }

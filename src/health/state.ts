@@ -194,7 +194,7 @@ export interface HealthClient extends TopologyClient {
 /** An endpoint, as far as this folder and those below know it. */
 export interface HealthEndpoint extends TopologyEndpoint {
   circuit: Circuit;
-  /** Its last probe had no valid credentials, which a call may have (`call/check-role.ts`). */
+  /** Its last probe had no valid credentials, which a call may have (`call/selection/check-role.ts`). */
   lacksCredentials?: boolean;
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;
@@ -232,7 +232,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** A measurement of its lag that has yet to be compared with the primary (`replication-lag.ts`). */
   lagReading?: LagReading | undefined;
   replication?: ReplicationProgress;
-  /** When a read last had it measured (`call/await-measurements.ts`). */
+  /** When a read last had it measured (`call/selection/measurements.ts`). */
   measurementAskedAt?: number;
   /** When that last brought no report. */
   measurementFailedAt?: number;

@@ -13,12 +13,13 @@
 
 import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh, isStoreWell } from "./shared-state.ts";
-import { awaitMeasurements } from "../call/await-measurements.ts";
 import { tiersFor } from "../routing/selection-cache.ts";
 import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
 import { wait } from "../async/wait.ts";
 import { pickBest } from "../routing/ranking.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
+import { missingMeasurements } from "../call/selection/measurements.ts";
+import { awaitFacts } from "../call/selection/await-facts.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
@@ -82,8 +83,9 @@ function logInAhead(operation: SharingOperation): void {
   const { scope, scope: { client }, work, pinnedConnection } = operation;
   const [first] = client.endpoints.values();
   if (first?.connector.transport !== "socket" || pinnedConnection?.lease !== undefined) return;
-  const measuring = awaitMeasurements(client, { ...operation });
-  if (measuring !== undefined) return scope.keep(measuring);
+  const ahead = { ...operation };
+  const unmeasured = missingMeasurements(client, ahead);
+  if (unmeasured !== undefined) return scope.keep(awaitFacts(ahead, unmeasured));
   const endpoint = operation.preselected =
     pickBest(client, tiersFor(client, operation), operation) ??
       (first.member.role === "unknown" ? first : undefined);

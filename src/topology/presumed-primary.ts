@@ -1,7 +1,7 @@
 /**
  * Where a service fails over behind each address, no endpoint can be an old primary, and a search would only cost requests
  * and wake computes. The first endpoint without a role is presumed to be the primary. A call that depends on this checks
- * it (`call/check-role.ts`).
+ * it (`call/selection/check-role.ts`).
  *
  * @module
  */

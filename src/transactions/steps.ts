@@ -6,7 +6,7 @@
  */
 
 import { createAttempt } from "../call/begin-attempt.ts";
-import { awaitConfirmation } from "../call/confirm-primary.ts";
+import { awaitConfirmation } from "../call/selection/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";

@@ -7,6 +7,7 @@
 
 import { probe } from "./probe.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";
+import { compareLag } from "../replication-lag.ts";
 
 /** Looks for the return of a silent endpoint, or for its successor: no other call and no timer may be there to do so. */
 export function requestSuccessor(
@@ -20,4 +21,26 @@ export function requestSuccessor(
       one.health.state !== "alive";
     if (matters && now - one.roleCheck.checkedAt >= maxAgeMs) scope.keep(probe(scope, one));
   }
+}
+
+/** Has the endpoint measured: its distance, with `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
+export async function requestMeasurement(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  { maxLagMs, score }: { readonly maxLagMs: number | undefined; readonly score: boolean },
+): Promise<void> {
+  const isFull = score || maxLagMs !== undefined;
+  const before = endpoint.measuredAt;
+  const found = await probe(scope, endpoint, isFull ? "full" : "quick");
+  // A check that ended with its request says nothing against the endpoint.
+  if (scope.over) return;
+  if (found.report === undefined) {
+    endpoint.measurementFailedAt = scope.runtime.clock.now();
+    return;
+  }
+  // It may have joined a quick probe.
+  const isWanted = score || found.report.role === "replica";
+  if (!isFull || !isWanted) return;
+  if (endpoint.measuredAt === before && !endpoint.lagReading) await probe(scope, endpoint, "full");
+  await compareLag(scope, endpoint, probe);
 }

@@ -1,6 +1,6 @@
 /**
  * What has to be measured before a read's endpoint is chosen, and how long a measurement is valid. Pure;
- * `call/await-measurements.ts` measures.
+ * `call/selection/measurements.ts` measures.
  *
  * @module
  */

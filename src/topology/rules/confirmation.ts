@@ -1,6 +1,6 @@
 /**
  * A declared, listed, remembered or stored role is a hint with an age: a write needs a primary whose rivals were asked
- * within `CONFIRMED_MS`, by this client or by another one that told the store. Pure; `call/confirm-primary.ts` asks, and
+ * within `CONFIRMED_MS`, by this client or by another one that told the store. Pure; `call/selection/confirm-primary.ts` asks, and
  * `choose-primary.ts` decides if a rival claims the role.
  *
  * @module

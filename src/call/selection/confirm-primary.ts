@@ -8,9 +8,9 @@
  * @module
  */
 
-import { probe } from "../health/probes/probe.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { awaitAnswers, isUnasked } from "../topology/first-round.ts";
+import { probe } from "../../health/probes/probe.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { awaitAnswers, isUnasked } from "../../topology/first-round.ts";
 import {
   answerBy,
   awaitedReports,
@@ -23,18 +23,18 @@ import {
   nearbyAnswerBy,
   RENEW_MS,
   rivalsOf,
-} from "../topology/rules/confirmation.ts";
-import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
-import { explainDispute } from "../topology/rules/rejoin-status.ts";
-import { aborted } from "./attempt-failures.ts";
+} from "../../topology/rules/confirmation.ts";
+import { CONFIRMED_MS } from "../../topology/rules/primary-contest.ts";
+import { explainDispute } from "../../topology/rules/rejoin-status.ts";
+import { aborted } from "../attempt-failures.ts";
 import { planRoleCheck, stillToAsk, withdrawPresumption } from "./check-role.ts";
-import { unsent } from "./local-failure.ts";
-import { closedUnderway } from "./prepare-operation.ts";
-import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
-import { isCold } from "../pool/rules/permits.ts";
-import { wait } from "../async/wait.ts";
-import { describeNow, describeServer } from "../health/server-description.ts";
-import { LOOK_MS, SILENCE_MS } from "../topology/rules/silence-limits.ts";
+import { unsent } from "../local-failure.ts";
+import { closedUnderway } from "../prepare-operation.ts";
+import type { CallScope, ConfirmationRound, Operation } from "../state.ts";
+import { isCold } from "../../pool/rules/permits.ts";
+import { wait } from "../../async/wait.ts";
+import { describeNow, describeServer } from "../../health/server-description.ts";
+import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;

@@ -6,25 +6,25 @@
  * @module
  */
 
-import { compareLag, COMPARISON_MS } from "../health/replication-lag.ts";
-import { wait } from "../async/wait.ts";
-import { probe } from "../health/probes/probe.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { healthBased, responseTime } from "../routing/balance/strategies.ts";
-import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/measurements.ts";
-import { isFresh, possibleTiers } from "../routing/rules/route.ts";
-import { patienceMs } from "./rules/silence.ts";
-import type { CallClient, CallScope, Operation } from "./state.ts";
-import { endpointsOf } from "../topology/find-endpoints.ts";
-import { suspect } from "../health/health-state.ts";
-import { describeServer, RANK } from "../health/server-description.ts";
-import { LOOK_MS, SILENCE_MS } from "../topology/rules/silence-limits.ts";
+import { COMPARISON_MS } from "../../health/replication-lag.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { healthBased, responseTime } from "../../routing/balance/strategies.ts";
+import { type Criteria, isDue, isMeasured, renewalMs } from "../../routing/rules/measurements.ts";
+import { isFresh, possibleTiers } from "../../routing/rules/route.ts";
+import { patienceMs } from "../rules/silence.ts";
+import type { CallClient, MissingFacts, Operation } from "../state.ts";
+import { endpointsOf } from "../../topology/find-endpoints.ts";
+import { suspect } from "../../health/health-state.ts";
+import { describeServer, RANK } from "../../health/server-description.ts";
+import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
+import type { WaitEnd } from "../../async/wait.ts";
+import { requestMeasurement } from "../../health/probes/requests.ts";
 
 /** Begins the measurements that are due. `undefined`: the read need not wait for them. */
-export function awaitMeasurements(
+export function missingMeasurements(
   { settings, endpoints }: CallClient,
   operation: Operation,
-): Promise<void> | undefined {
+): MissingFacts | undefined {
   const { mode, maxLagMs } = operation.preference;
   if (mode === "primary" || operation.work !== "read") return undefined;
   const distance = mode === "nearest" || settings.balance === responseTime;
@@ -39,28 +39,30 @@ export function awaitMeasurements(
   return undefined;
 }
 
-/** Makes the measurements for one selection. Returns a promise if the read has to wait for them. */
-function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | undefined {
-  const { scope, signal, preference, deadlineAt, now: since } = operation;
+/** Makes the measurements for one selection. */
+function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | undefined {
+  const { scope, preference, deadlineAt, now: since } = operation;
   const asked = new Set<HealthEndpoint>();
   const awaited = new Map<HealthEndpoint, Promise<unknown>>();
   /** When the read first had an endpoint, while that one's equals were still being measured. */
   let servableAt: number | undefined;
-  const firstMs = step();
-  return firstMs >= 1 ? awaitAnswers() : undefined;
+  return missingFor(step());
 
-  async function awaitAnswers(): Promise<void> {
-    for (let waitMs = firstMs; waitMs >= 1; waitMs = step()) {
-      // The first step of a login shortens the patience.
-      const limitMs = Math.min(waitMs, SILENCE_MS.peer.connecting, deadlineAt - operation.now);
-      const end = await wait(scope, signal, limitMs, Promise.race(awaited.values()));
-      operation.now = scope.runtime.clock.now();
-      if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return;
-    }
+  function missingFor(waitMs: number): MissingFacts | undefined {
+    // The first step of a login shortens the patience.
+    const limitMs = Math.min(waitMs, SILENCE_MS.peer.connecting, deadlineAt - operation.now);
+    const request = (): Promise<unknown> => Promise.race(awaited.values());
+    return waitMs >= 1 ? { lacks: "measurements", limitMs, request, review } : undefined;
+  }
+
+  function review(end: WaitEnd): MissingFacts | undefined {
+    if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return undefined;
+    const missing = missingFor(step());
     // The read will not go there, and the client may end before the check does: the next one is to know.
-    for (const endpoint of awaited.keys()) {
+    for (const endpoint of missing ? [] : awaited.keys()) {
       if (silentAt(endpoint, true) - operation.now < 1) suspect(scope.client, endpoint);
     }
+    return missing;
   }
 
   /** Measures tier after tier, until one can serve the read. Returns how long to wait for answers. */
@@ -95,7 +97,9 @@ function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | u
     asked.add(endpoint);
     endpoint.measurementAskedAt = now;
     endpoint.member.load.roundTripMs ??= Infinity;
-    const measuring = measure(scope, endpoint, criteria).then(() => awaited.delete(endpoint));
+    const measuring = requestMeasurement(scope, endpoint, criteria).then(() =>
+      awaited.delete(endpoint)
+    );
     scope.keep(measuring);
     if (isAwaited) awaited.set(endpoint, measuring);
   }
@@ -138,25 +142,4 @@ function candidates(client: CallClient, { preference, tried, now }: Operation): 
     describeServer(client, one, now).rank < RANK.suspect && !tried.includes(one.id) &&
     now - (one.measurementFailedAt ?? -Infinity) >= renewalMs(client.settings.probe.intervalMs);
   return [...tiers.map((tier) => tier.filter(isWell)), tiers.flat().filter((one) => !isWell(one))];
-}
-
-async function measure(
-  scope: CallScope,
-  endpoint: HealthEndpoint,
-  { maxLagMs, score }: Criteria,
-): Promise<void> {
-  const isFull = score || maxLagMs !== undefined;
-  const before = endpoint.measuredAt;
-  const found = await probe(scope, endpoint, isFull ? "full" : "quick");
-  // A check that ended with its request says nothing against the endpoint.
-  if (scope.over) return;
-  if (found.report === undefined) {
-    endpoint.measurementFailedAt = scope.runtime.clock.now();
-    return;
-  }
-  // It may have joined a quick probe.
-  const isWanted = score || found.report.role === "replica";
-  if (!isFull || !isWanted) return;
-  if (endpoint.measuredAt === before && !endpoint.lagReading) await probe(scope, endpoint, "full");
-  await compareLag(scope, endpoint, probe);
 }

@@ -5,19 +5,19 @@
  * @module
  */
 
-import { isUnasked } from "../topology/first-round.ts";
-import { wait } from "../async/wait.ts";
-import { probe } from "../health/probes/probe.ts";
-import { reportOvertaken } from "../health/record-attempt.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import type { Failure } from "../model/failure.ts";
-import type { PositionCheck } from "../model/replication-position.ts";
-import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
-import { isManaged, isPresumed, presumePrimary } from "../topology/presumed-primary.ts";
-import { updateTopology } from "../topology/update-topology.ts";
-import { remainingMs } from "./operation.ts";
-import type { CallClient, Operation } from "./state.ts";
-import { isWriteVerb } from "../statement/keywords.ts";
+import { isUnasked } from "../../topology/first-round.ts";
+import { wait } from "../../async/wait.ts";
+import { probe } from "../../health/probes/probe.ts";
+import { reportOvertaken } from "../../health/record-attempt.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import type { Failure } from "../../model/failure.ts";
+import type { PositionCheck } from "../../model/replication-position.ts";
+import { clientFailure, isClientFailure } from "../../pool/pool-failure.ts";
+import { isManaged, isPresumed, presumePrimary } from "../../topology/presumed-primary.ts";
+import { updateTopology } from "../../topology/update-topology.ts";
+import { remainingMs } from "../operation.ts";
+import type { CallClient, Operation } from "../state.ts";
+import { isWriteVerb } from "../../statement/keywords.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
 
