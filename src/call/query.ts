@@ -76,8 +76,9 @@ async function run<R>(
   const isCounted = operation.pinnedConnection === undefined;
   const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
   try {
-    let ready = client.hooks.begin?.(operation.scope, operation);
-    if (ready !== undefined) await ready;
+    let ready;
+    let missing = client.hooks.begin?.(operation.scope, operation);
+    if (missing !== undefined) await awaitFacts(operation, missing);
     presumeFor(client, operation);
     for (;;) {
       ready = client.hooks.beforeSelection?.(client, operation);

@@ -335,7 +335,7 @@ export interface CallHooks {
   /** Throws if a text cannot run with a session's settings. */
   refuseSettings?(client: CallClient, plan: Plan): void;
   /** A call begins. */
-  begin?(scope: CallScope, operation: Operation): Promise<void> | undefined;
+  begin?(scope: CallScope, operation: Operation): MissingFacts | undefined;
   /** An endpoint is about to be selected: before each attempt. */
   beforeSelection?(client: CallClient, operation: Operation): Promise<void> | undefined;
   /** No endpoint can take the call. It fails, unless this hook knows of something to wait for. */

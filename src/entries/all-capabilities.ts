@@ -56,13 +56,13 @@ import {
   skipStaleReplica,
 } from "../sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
-import { awaitSharedState, isColdStart } from "../sharing/cold-start.ts";
+import { awaitSharedState, missingSharedState } from "../sharing/cold-start.ts";
 import { returnLease } from "../sharing/monitor-lease.ts";
 import { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts";
 import { withServerNames } from "../sharing/server-identity.ts";
 import { createSharedState } from "../sharing/shared-state.ts";
 import { sharingStats } from "../sharing/sharing-stats.ts";
-import type { SharingOperation, SharingScope } from "../sharing/state.ts";
+import type { SharingScope } from "../sharing/state.ts";
 import { sync } from "../sharing/sync.ts";
 import { startSharing, syncIfDue, syncWithCall } from "../sharing/sync-schedule.ts";
 import { stream } from "../streaming/stream.ts";
@@ -176,13 +176,7 @@ export const sharing: Sharing = {
   },
   callHooks: ({ sharedState }) =>
     sharedState === undefined ? {} : {
-      begin(scope: SharingScope, operation: SharingOperation) {
-        if (isColdStart(scope.client, operation.now)) {
-          return awaitSharedState(scope, operation);
-        }
-        syncWithCall(scope, operation.now);
-        return undefined;
-      },
+      begin: missingSharedState,
       ended(scope: SharingScope, { now, endpoint }) {
         syncWithCall(scope, now, endpoint);
         outlastReport(scope, sharedState);

@@ -15,11 +15,12 @@ import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh, isStoreWell } from "./shared-state.ts";
 import { tiersFor } from "../routing/selection-cache.ts";
 import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
-import { wait } from "../async/wait.ts";
+import { wait, type WaitEnd } from "../async/wait.ts";
 import { pickBest } from "../routing/ranking.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 import { missingMeasurements } from "../call/selection/measurements.ts";
 import { awaitFacts } from "../call/selection/await-facts.ts";
+import type { MissingFacts } from "../call/state.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
@@ -34,47 +35,52 @@ export function isColdStart({ sharedState }: SharingClient, now: number): boolea
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;
 }
 
-/**
- * Waits until the shared state has arrived, or the time is over. `undefined`: there is nothing to wait for.
- *
- * @param waiter a call; or `"join"`, for one who waits only if a call has begun to
- */
-export function awaitSharedState(
-  scope: SharingScope,
-  waiter?: SharingOperation | "join",
-): Promise<void> | undefined {
-  const { client, client: { sharedState }, runtime: { clock } } = scope;
-  const now = clock.now();
-  if (sharedState === undefined || !isColdStart(client, now)) return undefined;
-  if (waiter === "join") return now < sharedState.coldUntil ? poll(scope, now) : undefined;
-  if (sharedState.coldFor !== lastSnapshotAt(sharedState)) {
+/** Begins the sync that is due. Returns whether its result is waited for. */
+function requestSharedState(scope: SharingScope, now: number): boolean {
+  const { client, client: { sharedState } } = scope;
+  const isCold = sharedState !== undefined && isColdStart(client, now);
+  if (isCold && sharedState.coldFor !== lastSnapshotAt(sharedState)) {
     sharedState.coldFor = lastSnapshotAt(sharedState);
     sharedState.coldUntil = now + client.settings.sharing.coldWaitMs;
     sharedState.dueAt = Math.min(sharedState.dueAt, now);
   }
   syncWithCall(scope, now);
-  return poll(scope, now, waiter);
+  return isCold && isColdStart(client, now);
 }
 
-async function poll(
+/** For a call that begins. */
+export function missingSharedState(
   scope: SharingScope,
-  since: number,
-  operation?: SharingOperation,
-): Promise<void> {
+  operation: SharingOperation,
+): MissingFacts | undefined {
+  if (!requestSharedState(scope, operation.now)) return undefined;
   // With a store nearby, no login goes to a server that it knows to be down.
-  let logInAt = since + SILENCE_MS.nearby;
-  for (
-    let now = since;
-    isColdStart(scope.client, now) && now < (operation?.deadlineAt ?? Infinity);
-  ) {
-    if (operation !== undefined && now >= logInAt) {
+  let logInAt = operation.now + SILENCE_MS.nearby;
+  const review = (end: WaitEnd): MissingFacts | undefined => {
+    const { now, deadlineAt } = operation;
+    if (end !== "late" || !isColdStart(scope.client, now) || now >= deadlineAt) return undefined;
+    if (now >= logInAt) {
       logInAt = Infinity;
       logInAhead(operation);
     }
-    const end = await wait(scope, operation?.signal, POLL_MS);
-    now = scope.runtime.clock.now();
-    if (operation !== undefined) operation.now = now;
-    if (end !== "late") break;
+    return missing;
+  };
+  const missing: MissingFacts = { lacks: "sharedState", limitMs: POLL_MS, review };
+  return missing;
+}
+
+/** For other work: waits while calls would. With `"join"`, only if a call has begun to. */
+export function awaitSharedState(scope: SharingScope, how?: "join"): Promise<void> | undefined {
+  const { client, client: { sharedState }, runtime: { clock } } = scope;
+  const now = clock.now();
+  if (sharedState === undefined || !isColdStart(client, now)) return undefined;
+  const waits = how === "join" ? now < sharedState.coldUntil : requestSharedState(scope, now);
+  return waits ? poll(scope) : undefined;
+}
+
+async function poll(scope: SharingScope): Promise<void> {
+  while (isColdStart(scope.client, scope.runtime.clock.now())) {
+    if (await wait(scope, undefined, POLL_MS) !== "late") return;
   }
 }
 
