@@ -12,6 +12,7 @@ import {
   askAsCaller,
   confirmByWrite,
   endedAtQuestion,
+  missingRole,
   presumeFor,
   withdrawPresumption,
 } from "./selection/check-role.ts";
@@ -91,7 +92,8 @@ async function run<R>(
         continue;
       }
       try {
-        ready = awaitConfirmation(chosen, operation); // a write: is it still the primary?
+        missing = missingRole(chosen, operation);
+        ready = missing ? awaitFacts(operation, missing) : awaitConfirmation(chosen, operation); // a write: is it still the primary?
         if (ready !== undefined) {
           reportOvertaken(client, chosen, operation.circuitRound);
           await ready;
@@ -157,7 +159,10 @@ function awaitEndpoint(
   nowhere: NoEndpoint,
 ): Promise<unknown> {
   if (nowhere.because === "nobody" && withdrawPresumption(client)) return Promise.resolve();
-  const until = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
+  const missing = askAsCaller(operation);
+  const until = missing
+    ? awaitFacts(operation, missing)
+    : client.hooks.nowhere(client, operation, nowhere);
   if (until !== undefined) return until;
   if (client.closed) throw closedUnderway(operation);
   throw noEndpointError(client, operation, nowhere);

@@ -7,6 +7,10 @@
 
 import { beginWait, boundOf, type WaitEnd } from "../../async/wait.ts";
 import type { MissingFacts, Operation } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { closedUnderway } from "../prepare-operation.ts";
+import { aborted } from "../attempt-failures.ts";
+import { unsent } from "../local-failure.ts";
 
 /** Asks for the facts, and waits until they are there, their time is over, the signal fires or the client closes. */
 export function awaitFacts(operation: Operation, missing: MissingFacts): Promise<void> {
@@ -34,4 +38,17 @@ export function awaitFacts(operation: Operation, missing: MissingFacts): Promise
     };
     begin(missing);
   });
+}
+
+/** Fails a wait for facts about an endpoint, as an attempt there fails that was not sent. */
+export function failUnsent(endpoint: HealthEndpoint, operation: Operation, error: Error): never {
+  operation.attempts ||= 1;
+  operation.endpoint = endpoint;
+  throw error;
+}
+
+/** The error of such a wait that was cut short. `doubt`: why the call had to wait. */
+export function endedEarly(operation: Operation, end: WaitEnd, doubt: string): Error {
+  if (end === "closed") return closedUnderway(operation);
+  return end === "aborted" ? aborted(false) : unsent("timeout", doubt);
 }

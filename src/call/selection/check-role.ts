@@ -6,7 +6,6 @@
  */
 
 import { isUnasked } from "../../topology/first-round.ts";
-import { wait } from "../../async/wait.ts";
 import { probe } from "../../health/probes/probe.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
@@ -16,8 +15,11 @@ import { clientFailure, isClientFailure } from "../../pool/pool-failure.ts";
 import { isManaged, isPresumed, presumePrimary } from "../../topology/presumed-primary.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import { remainingMs } from "../operation.ts";
-import type { CallClient, Operation } from "../state.ts";
+import type { CallClient, MissingFacts, Operation } from "../state.ts";
 import { isWriteVerb } from "../../statement/keywords.ts";
+import { describeServer } from "../../health/server-description.ts";
+import { endedEarly, failUnsent } from "./await-facts.ts";
+import { requestAsCaller } from "../../health/probes/requests.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
 
@@ -29,25 +31,56 @@ export function presumeFor(client: CallClient, { work, preference: { mode } }: O
   if (isFirstChoice) presumePrimary(client);
 }
 
-/** Decides how the call checks its endpoint's role. Returns whether a probe has to come before it. */
-export function planRoleCheck(endpoint: HealthEndpoint, operation: Operation): boolean {
+/** The roles that have to be known before the call is sent there, unless its own request can ask. */
+export function missingRole(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+): MissingFacts | undefined {
+  const { scope: { client }, work, preference, pinnedConnection, now } = operation;
+  const isRead = work === "read" && !pinnedConnection?.lease;
+  if (isRead && describeServer(client, endpoint, now).reasons.includes("unverified")) {
+    return askRoles([endpoint], operation, "it may be an old primary");
+  }
   operation.checksRoleOf &&= undefined;
-  if (!isPresumed(endpoint) || !dependsOnRole(operation)) return false;
-  if (endpoint.presumption === "askFirst" || !mayFollowQuestion(operation)) return true;
-  operation.checksRoleOf = endpoint;
-  return false;
+  if (isPresumed(endpoint) && dependsOnRole(operation)) {
+    if (endpoint.presumption === "askFirst" || !mayFollowQuestion(operation)) {
+      return askRoles([endpoint], operation, "it has not told its role", withdrawPresumption);
+    }
+    operation.checksRoleOf = endpoint;
+  }
+  if (preference.mode !== "primaryPreferred") return undefined;
+  return askRoles(stillToAsk(operation), operation, "it has not told its role");
+}
+
+/** If an endpoint fails its check, the attempt brings the error. */
+function askRoles(
+  endpoints: readonly HealthEndpoint[],
+  operation: Operation,
+  doubt: string,
+  afterwards?: (client: CallClient) => void,
+): MissingFacts | undefined {
+  const { scope, now, deadlineAt } = operation;
+  const [candidate] = endpoints;
+  return candidate && {
+    lacks: "role",
+    candidate,
+    limitMs: deadlineAt - now,
+    request: () => Promise.all(endpoints.map((one) => probe(scope, one))),
+    review(end): undefined {
+      const silent = endpoints.findLast(isUnasked) ?? candidate;
+      if (end !== "done") failUnsent(silent, operation, endedEarly(operation, end, doubt));
+      for (const one of endpoints) one.mayBeOutdated = false;
+      afterwards?.(scope.client);
+    },
+  };
 }
 
 /** After a wrong presumption, the endpoints to ask before a read that prefers the primary takes a replica. */
-export function stillToAsk(operation: Operation): HealthEndpoint[] | undefined {
-  const { scope: { client }, preference, hasAskedRoles } = operation;
-  if (preference.mode !== "primaryPreferred" || client.topology.epoch > 0 || hasAskedRoles) {
-    return undefined;
-  }
+function stillToAsk(operation: Operation): HealthEndpoint[] {
+  const { scope: { client }, hasAskedRoles } = operation;
+  if (client.topology.epoch > 0 || hasAskedRoles) return [];
   const all = [...client.endpoints.values()];
-  if (!all.some(({ presumption, member }) => presumption && member.role === "replica")) {
-    return undefined;
-  }
+  if (!all.some(({ presumption, member }) => presumption && member.role === "replica")) return [];
   operation.hasAskedRoles = true;
   return all.filter(isUnasked);
 }
@@ -128,22 +161,15 @@ export function withdrawPresumption(client: CallClient): boolean {
 
 /**
  * Where each call brings its own credentials, a role may be unknown only because another caller had no valid ones. The call
- * then asks itself, once. `undefined`: there is nothing to ask. Never rejects.
+ * then asks itself, once. `undefined`: there is nothing to ask.
  */
-export function askAsCaller(operation: Operation): Promise<unknown> | undefined {
-  const { scope, scope: { client, pending: { probes } }, signal } = operation;
+export function askAsCaller(operation: Operation): MissingFacts | undefined {
+  const { scope, scope: { client }, now } = operation;
   const unknown = [...client.endpoints.values()].filter((endpoint) =>
     endpoint.lacksCredentials === true && endpoint.member.role === "unknown"
   );
   if (unknown.length === 0 || operation.hasAskedRoles === true) return undefined;
   operation.hasAskedRoles = true;
-  const ask = async (): Promise<void> => {
-    // A probe under way has the credentials of another caller.
-    while (unknown.some((one) => probes.has(one))) await Promise.all(probes.values());
-    const rest = unknown.filter((one) => one.lacksCredentials);
-    await Promise.all(rest.map((one) => probe(scope, one)));
-  };
-  const { clock } = client.runtime;
-  return wait(scope, signal, remainingMs(operation, clock.now()), ask())
-    .then(() => operation.now = clock.now());
+  const request = (): Promise<void> => requestAsCaller(scope, unknown);
+  return { lacks: "role", limitMs: remainingMs(operation, now), request };
 }

@@ -27,13 +27,11 @@ import {
 import { CONFIRMED_MS } from "../../topology/rules/primary-contest.ts";
 import { explainDispute } from "../../topology/rules/rejoin-status.ts";
 import { aborted } from "../attempt-failures.ts";
-import { planRoleCheck, stillToAsk, withdrawPresumption } from "./check-role.ts";
 import { unsent } from "../local-failure.ts";
 import { closedUnderway } from "../prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "../state.ts";
 import { isCold } from "../../pool/rules/permits.ts";
-import { wait } from "../../async/wait.ts";
-import { describeNow, describeServer } from "../../health/server-description.ts";
+import { describeNow } from "../../health/server-description.ts";
 import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
@@ -51,20 +49,6 @@ export function awaitConfirmation(
 ): Promise<void> | undefined {
   const { scope, now, pinnedConnection } = operation;
   const { confirmation } = scope.pending;
-  if (
-    describeServer(scope.client, endpoint, now).reasons.includes("unverified") &&
-    operation.work === "read" && !pinnedConnection?.lease
-  ) {
-    return verify(endpoint, operation, "it may be an old primary");
-  }
-  if (planRoleCheck(endpoint, operation)) {
-    return verify(endpoint, operation, "it has not told its role")
-      .then(() => void withdrawPresumption(scope.client));
-  }
-  const asked = stillToAsk(operation)?.map((one) =>
-    verify(one, operation, "it has not told its role")
-  );
-  if (asked?.length) return Promise.all(asked).then(() => {});
   const { topology } = scope.client;
   const isConfirmed = now < confirmation.renewAt && confirmation.topology === topology;
   if (isConfirmed && topology.disputed === undefined) return undefined;
@@ -91,22 +75,6 @@ function refusalOf(operation: Operation): Error | undefined {
   return disputed && writes(operation)
     ? unsent("misconfigured", explainDispute(disputed))
     : undefined;
-}
-
-/** Probes an endpoint whose role is in doubt. If that fails the check, the attempt brings the error. */
-async function verify(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  doubt: string,
-): Promise<void> {
-  const { scope, signal, now, deadlineAt } = operation;
-  const end = await wait(scope, signal, deadlineAt - now, probe(scope, endpoint));
-  operation.now = scope.runtime.clock.now();
-  if (end === "done") return void (endpoint.mayBeOutdated = false);
-  operation.attempts ||= 1;
-  operation.endpoint = endpoint;
-  if (end === "closed") throw closedUnderway(operation);
-  throw end === "aborted" ? aborted(false) : unsent("timeout", doubt);
 }
 
 /** Whether the primary is confirmed. Begins a round if it is not, or not for long. */

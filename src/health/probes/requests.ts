@@ -44,3 +44,15 @@ export async function requestMeasurement(
   if (endpoint.measuredAt === before && !endpoint.lagReading) await probe(scope, endpoint, "full");
   await compareLag(scope, endpoint, probe);
 }
+
+/** Has the endpoints checked with the caller's credentials. A probe under way has those of another caller. */
+export async function requestAsCaller(
+  scope: HealthScope,
+  endpoints: readonly HealthEndpoint[],
+): Promise<void> {
+  const { probes } = scope.pending;
+  while (endpoints.some((one) => probes.has(one))) await Promise.all(probes.values());
+  await Promise.all(
+    endpoints.filter((one) => one.lacksCredentials).map((one) => probe(scope, one)),
+  );
+}
