@@ -22,7 +22,6 @@ import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
-import { awaitConfirmation } from "./selection/confirm-primary.ts";
 import { decideRetry, passFullServer } from "./retry/decide-retry.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
@@ -33,6 +32,7 @@ import type { CallClient, CallScope, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
 import { missingMeasurements } from "./selection/measurements.ts";
 import { awaitFacts } from "./selection/await-facts.ts";
+import { missingConfirmation } from "./selection/confirm-primary.ts";
 
 /**
  * Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline.
@@ -92,8 +92,8 @@ async function run<R>(
         continue;
       }
       try {
-        missing = missingRole(chosen, operation);
-        ready = missing ? awaitFacts(operation, missing) : awaitConfirmation(chosen, operation); // a write: is it still the primary?
+        missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation);
+        ready = missing && awaitFacts(operation, missing); // a write: is it still the primary?
         if (ready !== undefined) {
           reportOvertaken(client, chosen, operation.circuitRound);
           await ready;

@@ -110,7 +110,7 @@ export interface ConfirmationRound {
   /** When the wait for silent rivals ends at the latest. */
   silentBy: number;
   /** The functions that wake the calls, in the order of their arrival. */
-  readonly waiting: Set<() => void>;
+  readonly waiting: Map<Operation, () => void>;
   /** Calls wait, or were woken and have not gone on yet. */
   holdsCalls?: boolean;
 }

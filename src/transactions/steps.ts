@@ -6,7 +6,6 @@
  */
 
 import { createAttempt } from "../call/begin-attempt.ts";
-import { awaitConfirmation } from "../call/selection/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";
@@ -27,6 +26,8 @@ import { findPrimaryAgain } from "./pinned-statement.ts";
 import { type RunRequest, send } from "../pool/send.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
 import { toError } from "../call/to-error.ts";
+import { missingConfirmation } from "../call/selection/confirm-primary.ts";
+import { awaitFacts } from "../call/selection/await-facts.ts";
 
 /** The most steps of one attempt: the largest batch fits, with BEGIN, its key and COMMIT (our choice). */
 export const MAX_STEPS = 1_024;
@@ -126,7 +127,7 @@ export function sendSteps(
   for (const { plan } of operations) holder.noteState(plan);
   whole.attempts = 1;
   whole.circuitRound = endpoint.circuit.round;
-  const confirmed = awaitConfirmation(endpoint, whole);
+  const missing = missingConfirmation(endpoint, whole);
   return new Promise((resolve) => {
     const end = (answers: readonly Answer[], failed?: FailedStep): void => {
       for (const operation of operations) {
@@ -151,8 +152,8 @@ export function sendSteps(
         fail(error);
       }
     };
-    if (confirmed === undefined) return start();
-    confirmed.then(start, (error: unknown) => {
+    if (missing === undefined) return start();
+    awaitFacts(whole, missing).then(start, (error: unknown) => {
       // As an attempt that is given up: steps that were sent with the login may still run on the connection.
       if (holder.lease) holder.scope.poolOf(endpoint).destroy(holder.lease, "abandoned");
       holder.lease = undefined;

@@ -26,27 +26,23 @@ import {
 } from "../../topology/rules/confirmation.ts";
 import { CONFIRMED_MS } from "../../topology/rules/primary-contest.ts";
 import { explainDispute } from "../../topology/rules/rejoin-status.ts";
-import { aborted } from "../attempt-failures.ts";
 import { unsent } from "../local-failure.ts";
-import { closedUnderway } from "../prepare-operation.ts";
-import type { CallScope, ConfirmationRound, Operation } from "../state.ts";
+import type { CallScope, ConfirmationRound, MissingFacts, Operation } from "../state.ts";
 import { isCold } from "../../pool/rules/permits.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
+import { endedEarly, failUnsent } from "./await-facts.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
 /** How often a round looks at logins that another request may have begun, and at the time (our choice). */
 const LOGIN_POLL_MS = 5;
 
-/**
- * What the call has to wait for before it is sent to the endpoint; `undefined`: nothing. The endpoint may have lost its
- * role by then. Rejects as an attempt does that was not sent.
- */
-export function awaitConfirmation(
+/** Whether the call has to wait before it is sent to the endpoint, which may have lost its role by then. */
+export function missingConfirmation(
   endpoint: HealthEndpoint,
   operation: Operation,
-): Promise<void> | undefined {
+): MissingFacts | undefined {
   const { scope, now, pinnedConnection } = operation;
   const { confirmation } = scope.pending;
   const { topology } = scope.client;
@@ -59,11 +55,14 @@ export function awaitConfirmation(
   // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
   if (mustWait && pinnedConnection?.onLogin !== undefined) return undefined;
   if (mustWait) return confirmation.round && join(confirmation.round, endpoint, operation);
-  const refusal = refusalOf(operation);
-  if (refusal === undefined) return undefined;
-  operation.attempts ||= 1;
-  operation.endpoint = endpoint;
-  return Promise.reject(refusal);
+  const refusal = topology.disputed && refusalOf(operation);
+  return refusal && {
+    lacks: "confirmation",
+    candidate: endpoint,
+    limitMs: 0,
+    request: (wake) => void wake(),
+    review: () => failUnsent(endpoint, operation, refusal),
+  };
 }
 
 function writes({ work, safety, pinnedConnection }: Operation): boolean {
@@ -91,7 +90,7 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
   if (confirmation.round === undefined || now - confirmation.round.since > RENEW_MS) {
     primary.roleCheck.isWanted = true;
     const { followers = 0 } = primary.member.said?.report ?? {};
-    confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Set() };
+    confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Map() };
     scope.keep(runRound(scope, primary, confirmation.round));
   }
   confirmation.renewAt = Math.min(now + PAUSE_MS, at + CONFIRMED_MS);
@@ -110,41 +109,32 @@ function isInDoubt(
 
 function join(
   round: ConfirmationRound,
-  endpoint: HealthEndpoint,
+  candidate: HealthEndpoint,
   operation: Operation,
-): Promise<void> {
-  const { scope, signal, now, deadlineAt, pinnedConnection } = operation;
-  const { clock } = scope.runtime;
-  const pool = scope.poolOf(endpoint);
+): MissingFacts {
+  const { scope, now, deadlineAt, pinnedConnection } = operation;
   round.holdsCalls = true;
   // A silent rival must not use up a short timeout.
   round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
   if (pinnedConnection?.lease === undefined) {
-    void pool.growTowards(scope.isRequest ? round.waiting.size + 1 : 1, "first need");
+    const wanted = scope.isRequest ? round.waiting.size + 1 : 1;
+    void scope.poolOf(candidate).growTowards(wanted, "first need");
   }
-  return new Promise((resolve, reject) => {
-    const end = (
-      error = scope.over ? closedUnderway(operation) as Error : refusalOf(operation),
-    ): void => {
-      timer.cancel();
-      round.waiting.delete(end);
-      if (signal !== undefined) pool.abortListeners.delete(signal, listener);
-      operation.now = clock.now();
-      if (error === undefined) return resolve();
+  return {
+    lacks: "confirmation",
+    candidate,
+    limitMs: deadlineAt - now,
+    request: (wake) => void round.waiting.set(operation, wake),
+    review(end): undefined {
+      round.waiting.delete(operation);
+      const error = end === "done" && operation.now < deadlineAt
+        ? refusalOf(operation)
+        : endedEarly(operation, end, "another endpoint may have become the primary");
+      if (error === undefined) return;
       round.holdsCalls = round.waiting.size > 0;
-      operation.attempts ||= 1;
-      operation.endpoint = endpoint;
-      reject(error);
-    };
-    const listener = { abort: () => end(aborted(false)) };
-    const timer = clock.after(
-      deadlineAt - now,
-      () => end(unsent("timeout", "another endpoint may have become the primary")),
-    );
-    round.waiting.add(end);
-    if (signal?.aborted === true) listener.abort();
-    else if (signal !== undefined) pool.abortListeners.add(signal, listener);
-  });
+      failUnsent(candidate, operation, error);
+    },
+  };
 }
 
 /** A probe of a round. `underWay` is absent when it has ended. */
