@@ -99,7 +99,8 @@ async function run<R>(
           await ready;
           continue;
         }
-        ready = operation.bookmark?.check && client.hooks.checkBookmark?.(chosen, operation);
+        missing = operation.bookmark?.check && client.hooks.checkBookmark?.(chosen, operation);
+        ready = missing && awaitFacts(operation, missing);
         if (!ready) {
           return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
         }

@@ -343,7 +343,7 @@ export interface CallHooks {
   /** For the option `hedge`. */
   readonly hedging?: Hedging;
   /** An endpoint was selected for a call whose bookmark is not checked yet. After a wait the call selects again. */
-  checkBookmark?(endpoint: HealthEndpoint, operation: Operation): Promise<void> | undefined;
+  checkBookmark?(endpoint: HealthEndpoint, operation: Operation): MissingFacts | undefined;
   /** A connection was found, and a statement with a bookmark is about to be sent on it. */
   beforeStatement?(
     client: CallClient,

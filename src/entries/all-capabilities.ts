@@ -50,9 +50,9 @@ import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { inSession } from "../sessions/session-context.ts";
 import { refuseSettings } from "../sessions/refuse-settings.ts";
 import {
-  awaitBookmarkCheck,
   awaitPosition,
   isToAsk,
+  missingBookmarkCheck,
   skipStaleReplica,
 } from "../sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
@@ -90,7 +90,7 @@ export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
   callHooks: () => ({
-    checkBookmark: awaitBookmarkCheck,
+    checkBookmark: missingBookmarkCheck,
     beforeStatement: awaitPosition,
     checksFirst: isToAsk,
     skipsStaleReplica: skipStaleReplica,

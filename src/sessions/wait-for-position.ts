@@ -36,20 +36,24 @@ import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
+import type { MissingFacts } from "../call/state.ts";
 
 const BEHIND = "BEHIND";
 
 /** Has the primary check the call's bookmark: before a write, and before a read that its own position did not admit. */
-export function awaitBookmarkCheck(
+export function missingBookmarkCheck(
   { id, member }: HealthEndpoint,
   operation: SessionOperation,
-): Promise<void> | undefined {
+): MissingFacts | undefined {
   const { scope, bookmark, work, laggingReplicas, signal, now } = operation;
   if (work === "read" && !(isWriter(member) && laggingReplicas.includes(id))) return undefined;
-  return bookmark?.check?.(Math.ceil(remainingMs(operation, now)), signal).then(() => {
+  const limitMs = Math.ceil(remainingMs(operation, now));
+  const checked = bookmark?.check?.(limitMs, signal).then(() => {
     operation.now = scope.runtime.clock.now();
     if (bookmark.isDropped) operation.laggingReplicas = [];
   });
+  // The check has the same limits, and words the error.
+  return checked && { lacks: "bookmark", limitMs, request: () => checked, review: () => checked };
 }
 
 /** Waits until the replica has replayed the call's bookmark. `undefined`: the statement may be sent at once. */
