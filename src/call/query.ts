@@ -1,6 +1,5 @@
 /**
- * The whole path of a call: classify → route → balance → admit → attempt → judge → report → decide, and again from
- * "route" until there is a result or an error.
+ * The whole path of a call: prepare → select a server → attempt → classify the outcome → retry or return.
  *
  * @module
  */
@@ -8,31 +7,22 @@
 import { withCallerStack } from "../async/caller-stack.ts";
 import type { Answer, Result, Row } from "../model/result.ts";
 import { callerContext } from "../async/caller-context.ts";
-import {
-  askAsCaller,
-  confirmByWrite,
-  endedAtQuestion,
-  missingRole,
-  presumeFor,
-  withdrawPresumption,
-} from "./selection/check-role.ts";
+import { confirmByWrite, endedAtQuestion } from "./selection/check-role.ts";
 import { createAttempt } from "./begin-attempt.ts";
 import { HedgedRead, mayHedge } from "./unanswered/hedge.ts";
 import { toResult } from "./to-result.ts";
-import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
+import { type Call, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
-import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
 import { decideRetry, passFullServer } from "./retry/decide-retry.ts";
-import { noEndpointError, toError } from "./to-error.ts";
+import { toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
-import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
+import { reportGivenUp, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
-import { missingMeasurements } from "./selection/measurements.ts";
 import { awaitFacts } from "./selection/await-facts.ts";
-import { missingConfirmation } from "./selection/confirm-primary.ts";
+import { type LastStep, selectServer } from "./selection/select-server.ts";
 
 /**
  * Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline.
@@ -77,38 +67,18 @@ async function run<R>(
   const isCounted = operation.pinnedConnection === undefined;
   const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
   try {
-    let ready;
-    let missing = client.hooks.begin?.(operation.scope, operation);
-    if (missing !== undefined) await awaitFacts(operation, missing);
-    presumeFor(client, operation);
-    for (;;) {
-      ready = client.hooks.beforeSelection?.(client, operation);
-      if (ready !== undefined) await ready;
-      const unmeasured = missingMeasurements(client, operation);
-      if (unmeasured !== undefined) await awaitFacts(operation, unmeasured);
-      const chosen = selectEndpoint(client, operation); // route → balance → admit
-      if ("because" in chosen) {
-        await awaitEndpoint(client, operation, chosen);
-        continue;
-      }
+    for (let after: LastStep = "start";;) {
+      const selected = selectServer(client, operation, after);
+      after = "lacks" in selected ? selected.lacks : "attempt";
       try {
-        missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation);
-        ready = missing && awaitFacts(operation, missing); // a write: is it still the primary?
-        if (ready !== undefined) {
-          reportOvertaken(client, chosen, operation.circuitRound);
-          await ready;
-          continue;
-        }
-        missing = operation.bookmark?.check && client.hooks.checkBookmark?.(chosen, operation);
-        ready = missing && awaitFacts(operation, missing);
-        if (!ready) {
-          return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
-        }
-        reportOvertaken(client, chosen, operation.circuitRound);
+        if ("lacks" in selected) await awaitFacts(operation, selected);
+        else return succeed(await attemptOnce<R>(client, selected, operation), selected, operation);
       } catch (thrown) {
-        ready = retryOrThrow(thrown, chosen, operation);
+        const endpoint = "lacks" in selected ? selected.candidate : selected;
+        if (endpoint === undefined) throw thrown;
+        const retry = retryOrThrow(thrown, endpoint, operation);
+        if (retry !== undefined) await retry;
       }
-      if (ready !== undefined) await ready;
     }
   } catch (error) {
     // The BEGIN of a transaction is not a call of its own: the transaction reports when it gives up.
@@ -151,22 +121,6 @@ function retryOrThrow(
     operation.now = client.runtime.clock.now();
     await decideRetry(endpoint, operation, failed);
   });
-}
-
-/** No endpoint can take the call: waits for what may change that, such as a new primary, or throws. */
-function awaitEndpoint(
-  client: CallClient,
-  operation: Operation,
-  nowhere: NoEndpoint,
-): Promise<unknown> {
-  if (nowhere.because === "nobody" && withdrawPresumption(client)) return Promise.resolve();
-  const missing = askAsCaller(operation);
-  const until = missing
-    ? awaitFacts(operation, missing)
-    : client.hooks.nowhere(client, operation, nowhere);
-  if (until !== undefined) return until;
-  if (client.closed) throw closedUnderway(operation);
-  throw noEndpointError(client, operation, nowhere);
 }
 
 export function hasHttp({ endpoints }: CallClient): boolean {

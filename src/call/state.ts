@@ -329,7 +329,7 @@ export interface Operation {
 /**
  * Hooks by which other capabilities take part in a call: failover, sessions, hedged reads. `client/` sets them.
  *
- * If a hook returns a promise, the call waits for it, and fails if it rejects. With `undefined` the call goes on at once.
+ * If a hook returns missing facts or a promise, the call waits, and may fail by that. With `undefined` the call goes on at once.
  */
 export interface CallHooks {
   /** Throws if a text cannot run with a session's settings. */
@@ -337,9 +337,9 @@ export interface CallHooks {
   /** A call begins. */
   begin?(scope: CallScope, operation: Operation): MissingFacts | undefined;
   /** An endpoint is about to be selected: before each attempt. */
-  beforeSelection?(client: CallClient, operation: Operation): Promise<void> | undefined;
+  beforeSelection?(client: CallClient, operation: Operation): MissingFacts | undefined;
   /** No endpoint can take the call. It fails, unless this hook knows of something to wait for. */
-  nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): Promise<void> | undefined;
+  nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): MissingFacts | undefined;
   /** For the option `hedge`. */
   readonly hedging?: Hedging;
   /** An endpoint was selected for a call whose bookmark is not checked yet. After a wait the call selects again. */
@@ -360,12 +360,12 @@ export interface CallHooks {
     operation: Operation,
     thrown: unknown,
   ): boolean;
-  /** An attempt failed, and the call has no other endpoint to try at once. A promise takes the place of retry or error. */
+  /** An attempt failed, and the call has no other endpoint to try at once. A wait takes the place of retry or error. */
   afterFailure(
     client: CallClient,
     operation: Operation,
     failed: FailedAttempt,
-  ): Promise<void> | undefined;
+  ): MissingFacts | undefined;
   /** An endpoint refused a write as read-only. Rejects with `cause()` if there is no other primary, or session, to try. */
   reroute(
     client: CallClient,

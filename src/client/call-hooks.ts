@@ -6,7 +6,7 @@
  */
 
 import type { CallHooks } from "../call/state.ts";
-import { awaitEndpoint } from "../failover/waiting/await-endpoint.ts";
+import { missingEndpoint } from "../failover/waiting/await-endpoint.ts";
 import {
   waitAfterFailure,
   waitBeforeSelection,
@@ -21,12 +21,12 @@ import { probeAfterCall } from "../health/probes/monitor.ts";
 const CALL_HOOKS: CallHooks = {
   beforeSelection: (client: FailoverClient, operation: FailoverOperation) =>
     client.waitQueue.buffer.phase === "buffering"
-      ? awaitEndpoint(client, operation, waitBeforeSelection(client, operation))
+      ? missingEndpoint(client, operation, waitBeforeSelection(client, operation))
       : undefined,
   nowhere: (client: FailoverClient, operation: FailoverOperation, nowhere) =>
-    awaitEndpoint(client, operation, waitWithoutEndpoint(client, operation, nowhere)),
+    missingEndpoint(client, operation, waitWithoutEndpoint(client, operation, nowhere)),
   afterFailure: (client: FailoverClient, operation: FailoverOperation, failed) =>
-    awaitEndpoint(client, operation, waitAfterFailure(client, operation, failed), failed.toError),
+    missingEndpoint(client, operation, waitAfterFailure(client, operation, failed), failed.toError),
   reroute,
   ended(scope, { ticket, now }) {
     const { client } = scope;

@@ -19,7 +19,6 @@ import type { AdmissionTicket } from "../call/state.ts";
 import type { WaitPolicy } from "./rules/wait-policies.ts";
 import type { Subrequests } from "./rules/subrequests.ts";
 import type { Timer } from "../ports/runtime.ts";
-import type { AbortListeners } from "../async/abort-listeners.ts";
 import type { Queue } from "../async/queue.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -174,7 +173,6 @@ export interface WaitQueue {
   /** The request that searches for the primary for all: it is the first to have a connection there. */
   searcher?: WaitingCall | undefined;
   readonly tickets: Set<AdmissionTicket>;
-  readonly abortListeners: AbortListeners;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
   lostPrimary?: LostPrimary | undefined;
   /** Endpoints that refused a write as the primary. */

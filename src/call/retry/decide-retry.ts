@@ -20,6 +20,7 @@ import { lastingCause } from "../../outcomes/lasting.ts";
 import { saidBy } from "../../outcomes/error-details.ts";
 import { throwIfEnded } from "../prepare-operation.ts";
 import { wait } from "../../async/wait.ts";
+import { awaitFacts } from "../selection/await-facts.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;
@@ -86,7 +87,7 @@ export function decideRetry(
   const because = isLast ? decision.because : "no primary was found";
   // To wait for the primary would hold up the calls that have credentials.
   const isOfCaller = outcome.scope === "client" && failed.failure?.code === CREDENTIALS_FAILED;
-  const until = isElsewhere || isOfCaller || isLasting
+  const missing = isElsewhere || isOfCaller || isLasting
     ? undefined
     : client.hooks.afterFailure(client, operation, {
       ...failed,
@@ -94,9 +95,9 @@ export function decideRetry(
       isLast,
       toError: () => toError(endpoint, operation, failed, because),
     });
-  if (until !== undefined) {
+  if (missing !== undefined) {
     operation.waits++;
-    return until;
+    return awaitFacts(operation, missing);
   }
   if (isLast) return giveUp(because);
   if (decision.action === "reroute") {

@@ -12,7 +12,7 @@ import type { HealthEndpoint } from "../../health/state.ts";
 import type { Failure } from "../../model/failure.ts";
 import type { PositionCheck } from "../../model/replication-position.ts";
 import { clientFailure, isClientFailure } from "../../pool/pool-failure.ts";
-import { isManaged, isPresumed, presumePrimary } from "../../topology/presumed-primary.ts";
+import { isManaged, isPresumed } from "../../topology/presumed-primary.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import { remainingMs } from "../operation.ts";
 import type { CallClient, MissingFacts, Operation } from "../state.ts";
@@ -22,14 +22,6 @@ import { endedEarly, failUnsent } from "./await-facts.ts";
 import { requestAsCaller } from "../../health/probes/requests.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
-
-/** Presumes a primary for a call that would go there first. */
-export function presumeFor(client: CallClient, { work, preference: { mode } }: Operation): void {
-  if (client.topology.epoch > 0 || client.topology.members[0]?.role === "primary") return;
-  const isFirstChoice = work === "write" || mode.startsWith("primary") ||
-    (client.endpoints.size === 1 && mode !== "secondary");
-  if (isFirstChoice) presumePrimary(client);
-}
 
 /** The roles that have to be known before the call is sent there, unless its own request can ask. */
 export function missingRole(

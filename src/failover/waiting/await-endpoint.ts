@@ -26,20 +26,21 @@ import {
   returnTicket,
 } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait, WaitingCall } from "../state.ts";
+import type { MissingFacts } from "../../call/state.ts";
 
 /** Requests share no promise, so each reads the queue. After this many in it, the next as many do so less often (our choice). */
 const EAGER_REQUESTS = 100;
 
 /**
- * Waits until the call may select an endpoint again. Rejects when its time is over, its signal fires or the client is
- * closed; `cause` makes the error where the policy fails with its cause. `undefined`: the call cannot wait.
+ * Puts the call into the queue, until it may select an endpoint again. `cause` makes the error where the policy fails with
+ * its cause. `undefined`: the call cannot wait. Throws if the queue is full.
  */
-export function awaitEndpoint(
+export function missingEndpoint(
   client: FailoverClient,
   operation: FailoverOperation,
   how: Wait | undefined,
   cause: () => Error = () => whyUnserved(client, operation),
-): Promise<void> | undefined {
+): MissingFacts | undefined {
   if (how === undefined || operation.pinnedConnection?.lease !== undefined) return undefined;
   const { waitQueue } = client;
   const { policy, needsPrimary } = how;
@@ -56,21 +57,19 @@ export function awaitEndpoint(
   const call = joinQueue(client, operation, how, Math.min(until, operation.connectBy));
   if (call !== undefined) return waitInQueue(client, call, cause);
   if (policy.failsWith === "cause") return undefined;
-  return Promise.reject(
-    new NoPrimaryError(
-      `There is no primary at present, and ${waitQueue.waiting} calls already wait for one: no more may ` +
-        "(buffer.maxWrites, buffer.maxBytes)",
-      "full",
-      { ...factsOf(operation), retryAfterMs: limits.windowMs },
-    ),
+  throw new NoPrimaryError(
+    `There is no primary at present, and ${waitQueue.waiting} calls already wait for one: no more may ` +
+      "(buffer.maxWrites, buffer.maxBytes)",
+    "full",
+    { ...factsOf(operation), retryAfterMs: limits.windowMs },
   );
 }
 
-async function waitInQueue(
+function waitInQueue(
   client: FailoverClient,
   call: WaitingCall,
   cause: () => Error,
-): Promise<void> {
+): MissingFacts {
   const { operation, policy } = call;
   const { runningFailover, requestWatchdog } = client;
   if (policy !== DISCOVERY) ensureRounds(client);
@@ -85,9 +84,40 @@ async function waitInQueue(
     });
   }
   if (call.needsPrimary) admitToPrimary(client);
-  const end = await (requestWatchdog === undefined ? beWoken(client, call) : poll(client, call));
+  const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
+  const review = (end: WaitEnd) => leave(client, call, end, cause);
+  const next = (): MissingFacts => {
+    if (requestWatchdog !== undefined) runRoundIfDue(client, call);
+    const limitMs = Math.max(0, call.until - client.runtime.clock.now());
+    const isOver = call.state !== "waiting" || limitMs === 0;
+    if (isOver || requestWatchdog === undefined) {
+      const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
+      return { lacks: "endpoint", limitMs, request: () => woken, review };
+    }
+    const search = operation.scope.pending.primarySearch;
+    return {
+      lacks: "endpoint",
+      limitMs: Math.min(pauseMs, limitMs),
+      request: search && (() => search),
+      review(end) {
+        if (end === "aborted" || end === "closed") return review(end);
+        requestWatchdog.sweep(operation.now);
+        return next();
+      },
+    };
+  };
+  return next();
+}
+
+/** Throws unless the call was admitted. Returns the pause before another search, if one follows. */
+function leave(
+  client: FailoverClient,
+  call: WaitingCall,
+  end: WaitEnd,
+  cause: () => Error,
+): Promise<void> | undefined {
+  const { operation, policy } = call;
   leaveQueue(client, call);
-  operation.now = client.runtime.clock.now();
   throwIfEnded(operation, end, "while the call waited for an endpoint");
   if (call.state !== "admitted" || operation.now >= operation.deadlineAt) {
     if (isCounted(policy)) client.waitQueue.counts.expired++;
@@ -99,44 +129,12 @@ async function waitInQueue(
     const endpoint = client.endpoints.get(id);
     return endpoint !== undefined && !hasAnswered(client, endpoint);
   });
-  if (policy === DISCOVERY) {
-    const unheard = unheardEndpoint(client);
-    const retry = unheard && retryLogin(unheard, operation);
-    operation.searched = retry === undefined;
-    operation.laggingReplicas = [];
-    if (retry !== undefined) await retry;
-  }
-}
-
-async function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
-  const { abortListeners } = client.waitQueue;
-  const { scope, signal } = call.operation;
-  const woken = new Promise<void>((resolve) => call.wake = resolve);
-  const listener = { abort: () => leaveQueue(client, call) };
-  if (signal?.aborted === true) return "aborted";
-  if (call.state !== "waiting") call.wake?.();
-  if (signal !== undefined) abortListeners.add(signal, listener);
-  const end = await wait(scope, undefined, leftMs(client, call), woken);
-  if (signal !== undefined) abortListeners.delete(signal, listener);
-  return end;
-}
-
-async function poll(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
-  const { scope, signal } = call.operation;
-  const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
-  for (;;) {
-    runRoundIfDue(client, call);
-    if (call.state !== "waiting") return "done";
-    const left = leftMs(client, call);
-    if (left === 0) return "late";
-    const end = await wait(scope, signal, Math.min(pauseMs, left), scope.pending.primarySearch);
-    if (end === "aborted" || end === "closed") return end;
-    client.requestWatchdog?.sweep(client.runtime.clock.now());
-  }
-}
-
-function leftMs({ runtime }: FailoverClient, { until }: WaitingCall): number {
-  return Math.max(0, until - runtime.clock.now());
+  if (policy !== DISCOVERY) return undefined;
+  const unheard = unheardEndpoint(client);
+  const retry = unheard && retryLogin(unheard, operation);
+  operation.searched = retry === undefined;
+  operation.laggingReplicas = [];
+  return retry;
 }
 
 function whyUnserved(client: FailoverClient, operation: FailoverOperation): Error {

@@ -10,12 +10,13 @@ import { remainingMs } from "../../call/operation.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { awaitEndpoint } from "./await-endpoint.ts";
+import { missingEndpoint } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
 import { searchPrimary } from "./find-primary.ts";
 import { isRefusing } from "./primary-availability.ts";
 import { investigateRefusal } from "./refused-write.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
+import { awaitFacts } from "../../call/selection/await-facts.ts";
 
 /**
  * Decides where a write goes after an endpoint refused it. If another primary is known, the write goes there.
@@ -40,17 +41,17 @@ export async function reroute(
   await waitFor(client, operation, inquiry);
   if (refused.member.role !== "primary") return selectAnew(client, operation);
   operation.tried = [];
-  const waited = isRefusing(client, refused)
-    ? awaitEndpoint(client, operation, waitForPrimary(client, operation, refused))
+  const missing = isRefusing(client, refused)
+    ? missingEndpoint(client, operation, waitForPrimary(client, operation, refused))
     : undefined;
-  if (waited === undefined) {
+  if (missing === undefined) {
     if (operation.reroutes <= 1 && await inquiry) return;
     throw cause();
   }
   // The topology was right: this was no reroute.
   operation.reroutes--;
   operation.waits++;
-  await waited;
+  await awaitFacts(operation, missing);
 }
 
 /** The topology was wrong. If it has no other primary, the call searches for one, however recent the last search is. */

@@ -16,7 +16,6 @@ import type {
   WaitingCall,
   WaitQueue,
 } from "../state.ts";
-import { AbortListeners } from "../../async/abort-listeners.ts";
 import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
@@ -35,7 +34,6 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     waiting: 0,
     bytes: 0,
     tickets: new Set(),
-    abortListeners: new AbortListeners(),
     refusals: new Map(),
     newPrimaries: new Set(),
     overtaking: {},
