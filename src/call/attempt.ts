@@ -21,7 +21,6 @@ import { type Lease, noteStatement, type Waiter } from "../pool/lease.ts";
 import { recordCost, recordFailedCost } from "../pool/pipelining/record-cost.ts";
 import type { Pool } from "../pool/pool.ts";
 import { asFailure } from "../pool/pool-failure.ts";
-import { handleAnswer } from "../health/probes/probe.ts";
 import type { Operation } from "./state.ts";
 import { runStatement } from "./run-statement.ts";
 import { recordLoadFailure } from "./attribute-failure.ts";
@@ -29,6 +28,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { noteBreak } from "./retry/crashes.ts";
 import type { AttemptError } from "./running-attempt.ts";
 import { AttemptTimer } from "./attempt-timer.ts";
+import { handleAnswer } from "../health/probes/requests.ts";
 
 /** An attempt with a connection of its own. `begin-attempt.ts` says when a call gets another kind. */
 export class Attempt<R> implements Waiter {

@@ -10,7 +10,6 @@
 
 import { redact } from "../outcomes/redact.ts";
 import { recordFailedRequest } from "../pool/reached.ts";
-import { isAlive } from "../health/probes/probe.ts";
 import {
   type FailureContext,
   reportBrokenConnection,
@@ -27,6 +26,7 @@ import { secretsOf } from "./operation.ts";
 import { abandoned, ended, failed } from "../health/rules/load.ts";
 import { Failure } from "../model/failure.ts";
 import type { RunningAttempt } from "./running-attempt.ts";
+import { isAlive } from "../health/probes/requests.ts";
 
 /** Reports a failed attempt to the circuit breaker: at once, or after a probe if only the connection broke. */
 export function attributeFailure(

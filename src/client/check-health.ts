@@ -10,11 +10,11 @@ import { query } from "../call/query.ts";
 import { isWaking } from "../pool/reached.ts";
 import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { runDueProbes } from "../health/probes/monitor.ts";
-import { probe } from "../health/probes/probe.ts";
 import { blockingError } from "../health/unavailable-reason.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import { inCallerScope } from "./open-scope.ts";
+import { requestCheck, requestVitals } from "../health/probes/requests.ts";
 
 /** Readiness rests on a result of at most this age: the shortest period of a Kubernetes probe. */
 const READY_MS = 1_000;
@@ -93,18 +93,18 @@ async function check(
     // The monitor joins this check, and moves the circuit by it.
     one.probes.requestedAt = client.runtime.clock.now();
     one.isCheckRequested = true;
-    await probe(scope, one, "full");
+    await requestVitals(scope, one);
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.
       await query(scope, { text: "select 1", params: [], onPrimary: true }).then(
-        () => probe(scope, one),
+        () => requestCheck(scope, one),
         () => {},
       );
     }
     if (canServeWrites(one)) resolve(awaitContest(scope));
   }));
   const checks = Promise.all([probing, runDueProbes(scope)]);
-  await Promise.all(unknown.map((one) => probe(scope, one)));
+  await Promise.all(unknown.map((one) => requestCheck(scope, one)));
   if (!isKnown) await Promise.race([found, checks]);
   answer(await wait(scope, undefined, PATIENCE_MS, checks));
   await checks;

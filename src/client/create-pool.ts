@@ -8,11 +8,11 @@
 import { isAboutServer } from "../outcomes/about-server.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import { noteConnect } from "../health/probes/connect-time.ts";
-import { needsReport } from "../health/probes/probe.ts";
 import type { PoolLimits, PoolWatch } from "../pool/pool-limits.ts";
 import { keepsConnection } from "./idle-duties.ts";
 import type { Settings } from "./settings.ts";
 import type { ClientState } from "./client-state.ts";
+import { needsReport } from "../health/probes/requests.ts";
 
 /**
  * The longest idle time of a connection to a database that scales to zero: some count an open

@@ -26,7 +26,6 @@ import { updatePanic } from "../health/panic-threshold.ts";
 import { createReplicationPositions } from "../topology/replication-positions.ts";
 import { createPlans } from "../statement/statement-cache.ts";
 import { Pool } from "../pool/pool.ts";
-import { handleHandshake, isAlive } from "../health/probes/probe.ts";
 import { applyWithheldReports } from "../topology/split-brain.ts";
 import { RequestWatchdog } from "../async/request-watchdog.ts";
 import { ProcessScope } from "./process-scope.ts";
@@ -42,6 +41,7 @@ import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
 import { MIN_INTERVAL_MS, noProbes } from "../health/rules/probe-schedule.ts";
+import { handleHandshake, isAlive } from "../health/probes/requests.ts";
 
 /** How long `close()` waits for health checks under way: a login and a few round trips (our choice). */
 const PROBE_CLOSE_MS = 100;

@@ -9,13 +9,13 @@ import { UsageError } from "../errors.ts";
 import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "../pool/pool.ts";
-import { handleHandshake, isAlive } from "../health/probes/probe.ts";
 import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import type { WaitUntil } from "../pool/state.ts";
+import { handleHandshake, isAlive } from "../health/probes/requests.ts";
 
 /** How often `settle()` looks whether the calls have ended (our choice). */
 const POLL_MS = 5;

@@ -16,13 +16,14 @@ import {
   type PromotionAttempts,
 } from "./rules/promotion-attempts.ts";
 import { type Choice, chooseCandidate } from "./candidates.ts";
-import { isUnanswered, probe } from "../health/probes/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { otherPrimaries, whyNeverPromoted, whyNotReplaced } from "./failover-preconditions.ts";
 import { promotionPlan } from "./promotion-plan.ts";
 import { AUTOMATIC_TIMEOUT_MS, emitFailed, runFailover } from "./run-failover.ts";
 import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
+import { isUnanswered } from "../health/rules/health-state.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** Begins a failover when the recovery of the primary has reached its last step, isolation (`health/recovery.ts`). */
 export function watchRecoveries(client: FailoverClient): void {
@@ -121,6 +122,6 @@ function whyNot(client: FailoverClient, endpoint: FailoverEndpoint): string | un
 /** Probes other primaries that have no regular health checks: they would count as alive for ever. */
 function lookAtRivals(client: FailoverClient, endpoint: FailoverEndpoint): void {
   for (const rival of otherPrimaries(client, endpoint)) {
-    if (!isMonitored(client, rival)) void probe(client.scope, rival);
+    if (!isMonitored(client, rival)) void requestCheck(client.scope, rival);
   }
 }

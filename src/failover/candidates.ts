@@ -5,10 +5,10 @@
  * @module
  */
 
-import { probe } from "../health/probes/probe.ts";
 import { stillReceives } from "./rules/detect-primary-failure.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
+import { requestCheck, requestVitals } from "../health/probes/requests.ts";
 
 /**
  * Between two probes of a replica. A primary in use writes within a second, and changes that were on the way when it died
@@ -47,7 +47,7 @@ export async function chooseCandidate(
     // The old primary is probed as well: it may have come back within the second between two rounds.
     const [now, old] = await Promise.all([
       probeReplicas(client),
-      round > 0 && probe(client.scope, from),
+      round > 0 && requestCheck(client.scope, from),
     ]);
     if ((old !== false && old.alive) || !isWanted()) return undefined;
     for (const [to, position] of now) {
@@ -104,7 +104,7 @@ async function probeReplica(
     if (joined === MAX_JOINED) return "untold";
     await probes.get(endpoint);
   }
-  const found = await probe(scope, endpoint, "full");
+  const found = await requestVitals(scope, endpoint);
   if (!found.alive) return "dead";
   // A full server has answered, but the last known position is old.
   if (found.report === undefined) return "untold";

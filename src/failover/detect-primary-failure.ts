@@ -34,7 +34,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
-import { isUnanswered } from "../health/probes/probe.ts";
+import { isUnanswered } from "../health/rules/health-state.ts";
 
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;

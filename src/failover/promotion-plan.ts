@@ -6,7 +6,6 @@
 
 import { type Bound, cancelAll, type CancelSet, wait, withTimeout } from "../async/wait.ts";
 import { FailoverError, HoldfastError } from "../errors.ts";
-import { probe } from "../health/probes/probe.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { Failure } from "../model/failure.ts";
 import type { RoleReport } from "../model/role-report.ts";
@@ -17,6 +16,7 @@ import { callHook } from "./hooks.ts";
 import { adoptNewPrimary, emitFailover, POLL_MS } from "./run-failover.ts";
 import type { FailoverPlan, FailoverTerms, PlanResult } from "./run-failover.ts";
 import type { FailoverEndpoint, FailoverScope } from "./state.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** How long statements under way on the old primary may still take. A frozen one must not delay the failover. */
 const QUIET_MS = 300;
@@ -82,7 +82,7 @@ export function promotionPlan(
     } catch (thrown) {
       refuseIf(whyNotYet?.());
       if (thrown instanceof HoldfastError) throw thrown;
-      scope.keep(probe(scope, to));
+      scope.keep(requestCheck(scope, to));
       const message = thrown instanceof Failure ? thrown.message : String(thrown);
       throw failed(`Endpoint "${to.id}" could not be promoted: ${message}`);
     } finally {
@@ -121,7 +121,7 @@ export function promotionPlan(
   /** Probes the old primary a last time: it may be back, and a promotion cannot be undone. */
   async function probeOldPrimary(): Promise<void> {
     let answers = false;
-    const looked = probe(scope, from).then(({ alive }) => void (answers = alive));
+    const looked = requestCheck(scope, from).then(({ alive }) => void (answers = alive));
     await wait(client, undefined, QUIET_MS, looked);
     if (answers) refuseIf(`Endpoint "${from.id}" answers again`);
   }

@@ -21,7 +21,7 @@ import type { Subrequests } from "./rules/subrequests.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { Queue } from "../async/queue.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
-import type { HealthEndpoint } from "../health/state.ts";
+import type { HealthEndpoint, NewSessionProbes } from "../health/state.ts";
 
 /** The settings for recovery and failover. */
 export interface RecoverySettings extends LadderOptions {
@@ -124,22 +124,6 @@ export interface FailoverOperation extends SharingOperation {
   subrequestsBefore?: number;
 }
 
-/** When a new session was last probed, and since when there is a reason for it. */
-export interface NewSessionProbes {
-  readonly since: number;
-  askedAt: number;
-}
-
-/** The refused writes of an endpoint that counts as the primary. */
-export interface WriteRefusals extends NewSessionProbes {
-  since: number;
-  metAt: number;
-  /** Whether the last new session takes writes. */
-  takesWrites: boolean;
-  /** Whether the next probe needs a new session. */
-  isOpen: boolean;
-}
-
 /** Why a call waits. */
 export interface Wait {
   readonly policy: WaitPolicy;
@@ -175,8 +159,6 @@ export interface WaitQueue {
   readonly tickets: Set<AdmissionTicket>;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
   lostPrimary?: LostPrimary | undefined;
-  /** Endpoints that refused a write as the primary. */
-  readonly refusals: Map<HealthEndpoint, WriteRefusals>;
   /** Endpoints that became the primary during the search: their circuits' failures are from before. */
   readonly newPrimaries: Set<HealthEndpoint>;
   /** When the search for the primary began; `undefined`: there is none. */

@@ -16,13 +16,13 @@ import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { probe } from "../health/probes/probe.ts";
 import { runningPrimaries } from "../topology/rules/members.ts";
 import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
 import { promotionPlan } from "./promotion-plan.ts";
 import { emitFailed, emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
@@ -83,7 +83,7 @@ export async function changePrimary(
 
 /** Whether both run as primaries. They are asked, because a new isolate does not know that yet. */
 export async function probeBoth(scope: FailoverScope, ...both: HealthEndpoint[]): Promise<boolean> {
-  await Promise.all(both.map((one) => probe(scope, one)));
+  await Promise.all(both.map((one) => requestCheck(scope, one)));
   await awaitContest(scope);
   return arePrimaries(scope.client, ...both);
 }

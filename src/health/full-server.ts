@@ -9,9 +9,9 @@
  */
 
 import { lowerLimit } from "./adaptive-concurrency.ts";
-import { probe } from "./probes/probe.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { backoffMs } from "../time/backoff.ts";
+import { requestCheck } from "./probes/requests.ts";
 
 /**
  * The time between two tries at a full server: within seconds each process is to have a share
@@ -50,7 +50,7 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
     const backoff = { firstMs: TRY_MS, maxMs: MOST_TRY_MS, jitterRatio: 0.1 };
     tryAt = now + backoffMs(++tries, pool.offset, backoff);
     // With all connections in use, a probe opens one of its own.
-    client.scope.keep(probe(client.scope, endpoint));
+    client.scope.keep(requestCheck(client.scope, endpoint));
   };
 }
 

@@ -13,7 +13,7 @@ import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { quietly } from "../model/quietly.ts";
-import { isUnanswered } from "./probes/probe.ts";
+import { isUnanswered } from "./rules/health-state.ts";
 
 /** Begins a recovery when an endpoint is down, and ends it when the endpoint is alive. */
 export function watchRecovery(client: HealthClient): void {

@@ -1,11 +1,9 @@
 /**
- * Turns a replica's reading into its replication lag (`rules/replication-lag.ts`), and asks the
- * servers for what that needs.
+ * Turns a replica's reading into its replication lag (`rules/replication-lag.ts`).
  *
  * @module
  */
 
-import { wait } from "../async/wait.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
@@ -22,7 +20,7 @@ import {
   STOPPED_AFTER_MS,
   TRANSIT_MS,
 } from "./rules/replication-lag.ts";
-import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { saidOf } from "./unavailable-reason.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
@@ -31,28 +29,6 @@ export const COMPARISON_MS: number = SILENCE_MS.lag + 2 * TRANSIT_MS;
 
 /** A replica that was current this shortly before its primary stopped has all there is: three checks by default. */
 const LAST_CHECK_MS = 30_000;
-
-type Probe = (scope: HealthScope, endpoint: HealthEndpoint, depth?: "full") => Promise<unknown>;
-
-/** Settles an open reading: asks the primary, and the replica again if WAL may have been in transit. Never rejects. */
-export async function compareLag(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  probe: Probe,
-): Promise<void> {
-  const { client } = scope;
-  if (settleLag(client, endpoint)) return;
-  if (endpoint.replication?.lacks === undefined) {
-    const asking = Promise.all(primariesToAsk(client, endpoint).map((one) => probe(scope, one)));
-    scope.keep(asking);
-    await wait(scope, undefined, SILENCE_MS.lag, asking);
-    if (scope.over || settleLag(client, endpoint, "primary")) return;
-  }
-  await wait(scope, undefined, TRANSIT_MS);
-  if (scope.over || endpoint.lagReading === undefined) return;
-  await probe(scope, endpoint, "full");
-  if (!scope.over) settleLag(client, endpoint, "both");
-}
 
 /** Records the lag, unless a server has to be asked first. Returns whether no reading is open any more. */
 export function settleLag(
@@ -155,7 +131,7 @@ function sourcesOf(
 }
 
 /** Those that may be the primary. One that is in trouble or asleep is left alone. */
-function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
+export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
   const others = [...client.endpoints.values()].filter((one) => one !== replica);
   const role = others.some(({ member }) => member.role === "primary") ? "primary" : "unknown";
   return others.filter(({ member, lastError, circuit, connector }) =>

@@ -240,6 +240,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */
   refusesWritesSince?: number | undefined;
+  refusals?: WriteRefusals;
   /** Whether its last transaction check succeeded; `undefined`: not checked. */
   canTransact?: boolean | undefined;
   /** The warnings of the last full probe. */
@@ -315,4 +316,20 @@ export interface ServiceTimes {
   usualCalls: number;
   /** Called when a window has closed. */
   onWindow?: ((now: number) => void) | undefined;
+}
+
+/** When a new session was last probed, and since when there is a reason for it. */
+export interface NewSessionProbes {
+  readonly since: number;
+  askedAt: number;
+}
+
+/** The refused writes of an endpoint that counts as the primary. */
+export interface WriteRefusals extends NewSessionProbes {
+  since: number;
+  metAt: number;
+  /** Whether the last new session takes writes. */
+  takesWrites: boolean;
+  /** Whether the next probe needs a new session. */
+  isOpen: boolean;
 }

@@ -9,7 +9,6 @@ import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
 import { isRemoved } from "../health/probes/is-monitored.ts";
-import { probe } from "../health/probes/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { GracefulClose } from "../pool/graceful-close.ts";
 import { openConnection } from "../pool/open-connection.ts";
@@ -22,6 +21,7 @@ import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-e
 import type { ListeningScope } from "./state.ts";
 import { sendText } from "../pool/send.ts";
 import { quoteName } from "../model/spelling.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** The time between two heartbeats where `probe.intervalMs` is 0: that option's default. */
 const HEARTBEAT_MS = 10_000;
@@ -193,7 +193,7 @@ export class ListeningConnection {
     while (await wait(this.#place, undefined, limitMs, answer) === "late" && this.#firstReport) {
       this.check();
       if (endpoints.size > 1) scope.keep(searchPrimary(scope));
-      const asked = probe(scope, this.endpoint).then((found) => found.alive && found.report);
+      const asked = requestCheck(scope, this.endpoint).then((found) => found.alive && found.report);
       if (await Promise.race([asked, answer])) break;
       limitMs = timeoutMs;
     }

@@ -17,11 +17,11 @@ import {
   recordPosition,
 } from "../topology/replication-positions.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
-import { probe } from "../health/probes/probe.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { FailoverEndpoint } from "../failover/state.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
 const MAX_PASSED = 8;
@@ -118,14 +118,14 @@ export function notePrimary(
   const isPrimary = place.role === "primary" && isRight;
   // A replica, an old primary that came back, or a primary that the topology does not know yet.
   if (!isPrimary || (topology.generations === true && place.timeline !== generationOf(topology))) {
-    scope.keep(probe(scope, endpoint));
+    scope.keep(requestCheck(scope, endpoint));
   }
   if (!isPrimary) return "unreachable";
   // A restored copy may go on with the same timeline, from an earlier position.
   const isSetBack = primary?.timeline === place.timeline && primary.server !== place.server &&
     primary.position > place.position;
   // The probe reports the loss, and has to come before new writes pass the old position.
-  if (isSetBack) scope.keep(probe(scope, endpoint));
+  if (isSetBack) scope.keep(requestCheck(scope, endpoint));
   if (!isKnown || isSetBack) forgetCluster(client);
   recordPosition(client, endpoint, lease, place);
   recordPrimary(client, place);

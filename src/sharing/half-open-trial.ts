@@ -7,11 +7,11 @@
  */
 
 import { isLoginError } from "../health/unavailable-reason.ts";
-import { probe } from "../health/probes/probe.ts";
 import type { CachedEndpoint } from "./rules/merge.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 import { entryOf } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** The endpoints whose trial the last snapshot grants to this process, unless it has begun. */
 export function grantedTrials(
@@ -64,7 +64,7 @@ export function endTrial(
  */
 async function passesTrial(scope: SharingScope, endpoint: SharingEndpoint): Promise<boolean> {
   for (let answered = 0; answered < scope.client.settings.circuit.successesToClose; answered++) {
-    const found = await probe(scope, endpoint);
+    const found = await requestCheck(scope, endpoint);
     if (!found.alive || found.report === undefined) return false;
   }
   return true;

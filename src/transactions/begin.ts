@@ -13,12 +13,12 @@ import {
   primaryPolicy,
 } from "../failover/waiting/primary-availability.ts";
 import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
-import { probe } from "../health/probes/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { isBarred } from "../model/role-event.ts";
 import { loneReplica } from "../routing/rules/lone-replica.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** The statements that begin a transaction, in order, on one connection. */
 export function beginTexts(
@@ -84,8 +84,10 @@ export async function isBegunOnReadOnly(
   if (lease.onlyReads || isSettled || primaryPolicy(client) === undefined) return false;
   const isJoined = scope.pending.probes.has(endpoint);
   // A probe that was already running may have asked before the server became read-only.
-  const probed = probe(scope, endpoint)
-    .then((found) => isJoined && !isRefusing(client, endpoint) ? probe(scope, endpoint) : found);
+  const probed = requestCheck(scope, endpoint)
+    .then((found) =>
+      isJoined && !isRefusing(client, endpoint) ? requestCheck(scope, endpoint) : found
+    );
   const askedAt = client.runtime.clock.now();
   await wait(scope, signal, leftMs, probed);
   if (endpoint.member.role !== "primary") return true;

@@ -6,7 +6,6 @@
 
 import { isBarred } from "../model/role-event.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
-import { probe } from "../health/probes/probe.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { isRefusing } from "../failover/waiting/primary-availability.ts";
@@ -20,6 +19,7 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import { saidIn } from "../outcomes/error-details.ts";
+import { requestCheck } from "../health/probes/requests.ts";
 
 /** A write was refused as read-only: the endpoint is not the primary, or no longer. Searches the primary. */
 export async function findPrimaryAgain(
@@ -27,7 +27,7 @@ export async function findPrimaryAgain(
   endpoint: HealthEndpoint,
 ): Promise<void> {
   const { client } = scope;
-  await probe(scope, endpoint);
+  await requestCheck(scope, endpoint);
   if (endpoint.member.role === "primary") await investigateRefusal(scope, endpoint, searchPrimary);
   else await searchPrimary(scope);
   if (isRefusing(client, endpoint)) beginPrimarySearch(client, endpoint);

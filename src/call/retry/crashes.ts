@@ -10,8 +10,8 @@ import type { Failure } from "../../model/failure.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Lease } from "../../pool/lease.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
-import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint, HealthScope } from "../../health/state.ts";
+import { requestCheck } from "../../health/probes/requests.ts";
 
 export const MAX_CRASHES = 2;
 
@@ -60,7 +60,7 @@ export function noteBreak(
   // A connection that has been idle since before the call may have been dead already.
   const hasRun = ranLong || isDirect && lease.idleSince > (breaks[0]?.at ?? operation.startedAt);
   const check = async (): Promise<boolean> => {
-    const found = await probe(scope, endpoint);
+    const found = await requestCheck(scope, endpoint);
     // 57P03: the server is in crash recovery at this moment.
     if (!found.alive) return hasRun || found.failure.code === "57P03";
     if (!ranLong) return false;

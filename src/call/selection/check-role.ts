@@ -6,7 +6,6 @@
  */
 
 import { isUnasked } from "../../topology/first-round.ts";
-import { probe } from "../../health/probes/probe.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { Failure } from "../../model/failure.ts";
@@ -19,7 +18,7 @@ import type { CallClient, MissingFacts, Operation } from "../state.ts";
 import { isWriteVerb } from "../../statement/keywords.ts";
 import { describeServer } from "../../health/server-description.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
-import { requestAsCaller } from "../../health/probes/requests.ts";
+import { requestAsCaller, requestCheck } from "../../health/probes/requests.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
 
@@ -57,7 +56,7 @@ function askRoles(
     lacks: "role",
     candidate,
     limitMs: deadlineAt - now,
-    request: () => Promise.all(endpoints.map((one) => probe(scope, one))),
+    request: () => Promise.all(endpoints.map((one) => requestCheck(scope, one))),
     review(end): undefined {
       const silent = endpoints.findLast(isUnasked) ?? candidate;
       if (end !== "done") failUnsent(silent, operation, endedEarly(operation, end, doubt));

@@ -8,7 +8,6 @@
  * @module
  */
 
-import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { awaitAnswers, isUnasked } from "../../topology/first-round.ts";
 import {
@@ -32,6 +31,7 @@ import { isCold } from "../../pool/rules/permits.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
+import { requestCheck } from "../../health/probes/requests.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
@@ -202,7 +202,7 @@ function askWhatIsOpen(
     if (last?.underWay !== undefined) return true;
     if (last?.isRepeated === true) return false;
     endpoint.roleCheck.isWanted = true;
-    const underWay = probe(scope, endpoint).then(() => question.underWay = undefined);
+    const underWay = requestCheck(scope, endpoint).then(() => question.underWay = undefined);
     const question: Question = { askedAt: now, isRepeated: last !== undefined, underWay };
     asked.set(endpoint, question);
     scope.keep(underWay);

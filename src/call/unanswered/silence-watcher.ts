@@ -23,7 +23,6 @@ import { hasOpenedSince, reportProbeSuccess } from "../../health/record-attempt.
 import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 import { primaryReplaced, REPLACEMENT_CHECK_MS } from "../replaced-primary.ts";
 import { isCold } from "../../pool/rules/permits.ts";
-import { isAlive } from "../../health/probes/probe.ts";
 import {
   connectionDropped,
   findLost,
@@ -32,7 +31,7 @@ import {
   sharedCheckMs,
 } from "./lost-connection.ts";
 import { inDoubtFrom } from "../../pool/rules/replacement.ts";
-import { requestSuccessor } from "../../health/probes/requests.ts";
+import { isAlive, requestSuccessor } from "../../health/probes/requests.ts";
 import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 import type { Lease } from "../../pool/lease.ts";
 import { endpointSilent, noLongerServes } from "../attempt-failures.ts";

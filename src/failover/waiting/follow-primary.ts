@@ -10,7 +10,7 @@ import { admitNews, startSearch } from "./probe-rounds.ts";
 import { admitToPrimary, admitWaiting, applyBufferingEvent } from "./wait-queue.ts";
 import type { FailoverClient } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { isUnanswered } from "../../health/probes/probe.ts";
+import { isUnanswered } from "../../health/rules/health-state.ts";
 
 /**
  * The primary is gone; `missed`: a call or a probe has just failed there. If another one is expected, calls that need a

@@ -10,7 +10,6 @@ import { isToBeAsked, storeToAsk } from "./ask-store-for-primary.ts";
 import { mayInvestigate } from "../failover-preconditions.ts";
 import { overtakeProbe, probeOnNewSession } from "./new-session-probe.ts";
 import { isFailoverServer } from "../server-sessions.ts";
-import { probe } from "../../health/probes/probe.ts";
 import { reportAnswered, reportRecovered } from "../../health/record-attempt.ts";
 import { isRejoining } from "../../health/rejoining.ts";
 import type { SharedState } from "../../sharing/state.ts";
@@ -31,6 +30,7 @@ import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
 import { describeNow } from "../../health/server-description.ts";
+import { requestCheck } from "../../health/probes/requests.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
 const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: 1_000 };
@@ -94,7 +94,7 @@ async function hear(scope: FailoverScope, sharedState: SharedState): Promise<voi
   );
   for (const { probes } of doubted) probes.requestedAt = Infinity;
   await Promise.all([...new Set([...newPrimaries, ...doubted])].map(async (endpoint) => {
-    await probe(scope, endpoint);
+    await requestCheck(scope, endpoint);
     admitNews(client, endpoint);
   }));
 }
@@ -140,7 +140,7 @@ function nextInMs(client: FailoverClient, now: number): number | undefined {
 
 function round(scope: FailoverScope, now: number, maySpend = true): void {
   const { client } = scope;
-  const { subrequests, lostPrimary, refusals } = client.waitQueue;
+  const { subrequests, lostPrimary } = client.waitQueue;
   client.waitQueue.roundAt = now;
   applyBufferingEvent(client, "tick");
   releaseSlowTickets(client, now);
@@ -150,7 +150,7 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
   for (const endpoint of endpointsToProbe(scope, now)) {
     const isFree = endpoint.connector.transport !== "http" && scope.poolOf(endpoint).hasIdle;
     if (!(isFree || maySpend) || !takesProbe(scope, endpoint, now)) continue;
-    const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint || refusals.has(endpoint);
+    const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint || endpoint.refusals;
     if (maySpend && mayLogIn && !scope.pending.probes.has(endpoint)) {
       subrequests.count++;
       subrequests.inRound++;
@@ -158,7 +158,7 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
     const onProbed = (found: ProbeResult): void => {
       if (found.report !== undefined) admitNews(client, endpoint);
     };
-    scope.keep((maySpend ? probeOnNewSession : probe)(scope, endpoint).then(onProbed));
+    scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(onProbed));
     const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
     const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
     if (overtaking !== undefined) scope.keep(overtaking.then(onProbed));

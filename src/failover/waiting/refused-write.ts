@@ -9,12 +9,12 @@
  */
 
 import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
-import { probe } from "../../health/probes/probe.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
 import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";
 import { awaitContest } from "./find-primary.ts";
+import { requestCheck } from "../../health/probes/requests.ts";
 
 /**
  * Searches for the primary, and probes the refusing endpoint on a new session. Resolves to whether new sessions take writes
@@ -33,7 +33,7 @@ export async function investigateRefusal(
   if (scope.isRequest) {
     // A request's sessions are as new as the request, and it shares no promise with other requests.
     if (dueMs === 0) refusals.askedAt = metAt;
-    await (dueMs === 0 ? search(scope) : probe(scope, endpoint));
+    await (dueMs === 0 ? search(scope) : requestCheck(scope, endpoint));
     return true;
   }
   if (dueMs > 0) {

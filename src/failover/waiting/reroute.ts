@@ -8,7 +8,6 @@ import { DeadlineError } from "../../errors.ts";
 import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
-import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { missingEndpoint } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
@@ -17,6 +16,7 @@ import { isRefusing } from "./primary-availability.ts";
 import { investigateRefusal } from "./refused-write.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
 import { awaitFacts } from "../../call/selection/await-facts.ts";
+import { requestCheck } from "../../health/probes/requests.ts";
 
 /**
  * Decides where a write goes after an endpoint refused it. If another primary is known, the write goes there.
@@ -34,7 +34,7 @@ export async function reroute(
   cause: () => Error,
 ): Promise<void> {
   if (refused.member.role === "primary" || refused.member.role === "unknown") {
-    await waitFor(client, operation, probe(operation.scope, refused));
+    await waitFor(client, operation, requestCheck(operation.scope, refused));
   }
   if (refused.member.role !== "primary") return selectAnew(client, operation);
   const inquiry = investigateRefusal(operation.scope, refused, searchPrimary);

@@ -34,7 +34,6 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     waiting: 0,
     bytes: 0,
     tickets: new Set(),
-    refusals: new Map(),
     newPrimaries: new Set(),
     overtaking: {},
     roundAt: -Infinity,

@@ -9,13 +9,11 @@
  * @module
  */
 
-import { compareLag } from "../replication-lag.ts";
 import { takesTurn } from "../hosts.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Check } from "../../model/event.ts";
 import { isBarred } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
-import type { Connection } from "../../ports/connector.ts";
 import type { Timer } from "../../ports/runtime.ts";
 import { afterAwake } from "../../time/awake.ts";
 import {
@@ -25,7 +23,6 @@ import {
   type ProbeDepth,
   type ProbeRun,
 } from "./probe-connection.ts";
-import { probeForComparison } from "../rejoining.ts";
 import { shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
@@ -44,20 +41,15 @@ import { rivalsOf } from "../../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "../record-attempt.ts";
 import { updateRejoinStatus } from "../../topology/rejoin-status.ts";
 import { ANSWERED_PROBE, updateHealth } from "../health-state.ts";
-import { isMonitored, isRemoved, reportsAtLogin } from "./is-monitored.ts";
-import { updateTopology } from "../../topology/update-topology.ts";
+import { isRemoved } from "./is-monitored.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { mayHaveMoved } from "../../topology/rules/system-identifier.ts";
 import { undecidedPrimary } from "../../topology/same-server.ts";
 import { describeNow } from "../server-description.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
-
-/**
- * A refusal of writes counts as a new one if the endpoint's last probe is older than this (our
- * choice).
- */
-const REFUSAL_VALID_MS = 60_000;
+import { compareLag, probeForComparison } from "./comparisons.ts";
+import { REFUSAL_VALID_MS } from "../rules/probe-schedule.ts";
 
 /**
  * Probes the endpoint, or joins the probe under way, whatever its depth. With an earlier answer
@@ -82,69 +74,6 @@ export function probe(
   });
   probes.set(endpoint, shared);
   return shared;
-}
-
-/** Whether the endpoint answers at all; "too many connections" is an answer. */
-export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Promise<boolean> {
-  return (await probe(scope, endpoint)).alive;
-}
-
-/** Whether the endpoint's next login is to bring its report, for which a probe would need a second connection. */
-export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
-  if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
-  const { member: { role, said }, roleCheck } = endpoint;
-  return roleCheck.isWanted === true ||
-    (said === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
-}
-
-/**
- * Applies the role that a handshake reported (PostgreSQL 14 sends `in_hot_standby`). "Replica" is
- * believed at once. "Primary" leads to a probe, because an old primary that came back reports it
- * too. So does a handshake that began before the endpoint's role was last confirmed, as during a
- * failover.
- */
-export function handleHandshake(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  { toldRole, loginReport }: Connection,
-  askedAt: number,
-): void {
-  if (loginReport !== undefined && (endpoint.member.said?.at ?? -Infinity) < askedAt) {
-    scope.keep(probe(scope, endpoint, { ...loginReport, askedAt }));
-  }
-  if (toldRole === undefined) return;
-  endpoint.lastToldRole = toldRole;
-  const { role, said } = endpoint.member;
-  // The probe of an endpoint without calls may replace its connections, whose handshakes would ask for the next one.
-  if (toldRole === (isBarred(role) ? said?.report.role : role)) return;
-  if (!wasConfirmedSince(endpoint, askedAt)) {
-    updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
-  }
-  if (toldRole === endpoint.member.role) return;
-  // The first check of a lone endpoint follows on this connection (`monitor.ts`).
-  const { endpoints, runtime, sharedMonitoring } = scope.client;
-  const isLone = endpoints.size === 1 && runtime.background && sharedMonitoring === undefined;
-  if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
-    return;
-  }
-  // A read does not wait for the result, and the clients of a store need it even if the session ends first.
-  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring !== undefined) {
-    scope.detach(async (own) => void await probe(own, endpoint));
-  } else scope.keep(probe(scope, endpoint));
-}
-
-/**
- * Applies the role that came with an answer: after a promotion, a session reports it with its next
- * one. Only "primary" is news; an answer that was already under way still says "replica".
- */
-export function handleAnswer(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  { toldRole }: Connection,
-): void {
-  if (toldRole !== "primary" || endpoint.lastToldRole === "primary") return;
-  endpoint.lastToldRole = toldRole;
-  if (endpoint.member.role !== "primary") scope.keep(probe(scope, endpoint));
 }
 
 /**
@@ -343,9 +272,4 @@ function correctedByCalls(
 function failedCheck(found: ProbeResult): Check | undefined {
   if (found.alive) return found.failed;
   return found.failure.phase === "connecting" ? "connectivity" : "query";
-}
-
-/** Whether a probe that failed this check got no answer at all. */
-export function isUnanswered(failed: Check | undefined): boolean {
-  return failed === "connectivity" || failed === "query";
 }

@@ -1,13 +1,32 @@
 /**
- * What the rest of the client may ask of the monitor (MongoDB: requestCheck). A caller names what it lacks, and the monitor
+ * What the rest of the client may ask of the monitor (MongoDB: requestCheck). A caller names what it lacks or has seen, and the monitor
  * decides on the probes. None of these functions rejects.
  *
  * @module
  */
 
-import { probe } from "./probe.ts";
-import type { HealthEndpoint, HealthScope } from "../state.ts";
-import { compareLag } from "../replication-lag.ts";
+import { probe, wasConfirmedSince } from "./probe.ts";
+import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
+import { compareLag } from "./comparisons.ts";
+import { isMonitored, reportsAtLogin } from "./is-monitored.ts";
+import type { Connection } from "../../ports/connector.ts";
+import { isBarred } from "../../model/role-event.ts";
+import { updateTopology } from "../../topology/update-topology.ts";
+
+/** Has the endpoint checked, unless a check is under way: does it answer, and in which role? */
+export function requestCheck(scope: HealthScope, endpoint: HealthEndpoint): Promise<ProbeResult> {
+  return probe(scope, endpoint);
+}
+
+/** As `requestCheck`. A new check also reads the endpoint's lag, position and connections. */
+export function requestVitals(scope: HealthScope, endpoint: HealthEndpoint): Promise<ProbeResult> {
+  return probe(scope, endpoint, "full");
+}
+
+/** Whether the endpoint answers at all; "too many connections" is an answer. */
+export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Promise<boolean> {
+  return (await probe(scope, endpoint)).alive;
+}
 
 /** Looks for the return of a silent endpoint, or for its successor: no other call and no timer may be there to do so. */
 export function requestSuccessor(
@@ -55,4 +74,62 @@ export async function requestAsCaller(
   await Promise.all(
     endpoints.filter((one) => one.lacksCredentials).map((one) => probe(scope, one)),
   );
+}
+
+/** Whether the endpoint's next login is to bring its report, for which a probe would need a second connection. */
+export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
+  if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
+  const { member: { role, said }, roleCheck } = endpoint;
+  return roleCheck.isWanted === true ||
+    (said === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
+}
+
+/**
+ * Applies the role that a handshake reported (PostgreSQL 14 sends `in_hot_standby`). "Replica" is
+ * believed at once. "Primary" leads to a probe, because an old primary that came back reports it
+ * too. So does a handshake that began before the endpoint's role was last confirmed, as during a
+ * failover.
+ */
+export function handleHandshake(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  { toldRole, loginReport }: Connection,
+  askedAt: number,
+): void {
+  if (loginReport !== undefined && (endpoint.member.said?.at ?? -Infinity) < askedAt) {
+    scope.keep(probe(scope, endpoint, { ...loginReport, askedAt }));
+  }
+  if (toldRole === undefined) return;
+  endpoint.lastToldRole = toldRole;
+  const { role, said } = endpoint.member;
+  // The probe of an endpoint without calls may replace its connections, whose handshakes would ask for the next one.
+  if (toldRole === (isBarred(role) ? said?.report.role : role)) return;
+  if (!wasConfirmedSince(endpoint, askedAt)) {
+    updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
+  }
+  if (toldRole === endpoint.member.role) return;
+  // The first check of a lone endpoint follows on this connection (`monitor.ts`).
+  const { endpoints, runtime, sharedMonitoring } = scope.client;
+  const isLone = endpoints.size === 1 && runtime.background && sharedMonitoring === undefined;
+  if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
+    return;
+  }
+  // A read does not wait for the result, and the clients of a store need it even if the session ends first.
+  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring !== undefined) {
+    scope.detach(async (own) => void await probe(own, endpoint));
+  } else scope.keep(probe(scope, endpoint));
+}
+
+/**
+ * Applies the role that came with an answer: after a promotion, a session reports it with its next
+ * one. Only "primary" is news; an answer that was already under way still says "replica".
+ */
+export function handleAnswer(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  { toldRole }: Connection,
+): void {
+  if (toldRole !== "primary" || endpoint.lastToldRole === "primary") return;
+  endpoint.lastToldRole = toldRole;
+  if (endpoint.member.role !== "primary") scope.keep(probe(scope, endpoint));
 }

@@ -21,7 +21,7 @@
  * @module
  */
 
-import type { HealthState } from "../../model/event.ts";
+import type { Check, HealthState } from "../../model/event.ts";
 
 /** What is known of an endpoint. The counts stop at `fall` and `rise`. */
 export interface Health {
@@ -79,4 +79,9 @@ export function reason(after: Health, event: HealthEvent): string {
   return after.state === "down" && after.failures > 1
     ? `${after.failures} or more failures in a row, including a health check`
     : `a ${event.by} failed`;
+}
+
+/** Whether a probe that failed this check got no answer at all. */
+export function isUnanswered(failed: Check | undefined): boolean {
+  return failed === "connectivity" || failed === "query";
 }

@@ -148,3 +148,6 @@ export function loginDueInMs(
 ): number {
   return Math.max(0, askedAt + pauseByAge(now - since, FAST_INTERVAL_MS, mostMs) - now);
 }
+
+/** After so long without news of a refusal of writes, the next one counts as a new one (our choice). */
+export const REFUSAL_VALID_MS = 60_000;
