@@ -19,7 +19,7 @@ import { asFailure, noFirstConnection } from "./pool-failure.ts";
 /** A connect may take this many times as long as the last one (our choice). */
 const SLOWER = 3;
 /** A connector has to settle within its timeout; after this much more time it is cancelled. */
-const GRACE_MS = 500;
+export const CONNECT_GRACE_MS = 500;
 
 /** The limit of a connect, and where to record what its failure shows of the endpoint. */
 export interface ConnectBound extends Bound {
@@ -64,7 +64,7 @@ export async function openConnection(
     connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
     return await withTimeout(
       connecting,
-      { ...bound, limitMs: timeoutMs + GRACE_MS },
+      { ...bound, limitMs: timeoutMs + CONNECT_GRACE_MS },
       () => {
         controller.abort();
         return noFirstConnection(timeoutMs);

@@ -21,11 +21,7 @@ import type {
   TopologyEndpoint,
   TopologyOperation,
 } from "./state.ts";
-
-/**
- * The most servers remembered behind one address: usually there is one, at a load balancer several.
- */
-const MAX_SERVERS = 16;
+import { MAX_SERVERS } from "./rules/trend.ts";
 
 /** The most failovers whose forks are remembered (our choice). */
 const MAX_FORKS = 16;

@@ -8,6 +8,7 @@
 
 import type { OutcomeKind } from "../../model/outcome.ts";
 import { NEVER_AGAIN } from "./retry.ts";
+import { STALL_MS } from "../../time/awake.ts";
 
 /** When a second attempt is made: after a fixed time, or when most answers would have come. */
 export type HedgeStrategy =
@@ -36,9 +37,6 @@ export interface HedgeSituation {
 
 /** Send the second attempt, wait, or leave the first one alone. */
 export type HedgeDecision = "send" | "wait" | "leave";
-
-/** A timer that fires this late shows that our own process was busy (our choice). */
-const STALL_MS = 10;
 
 /**
  * Whether the second attempt is sent. After a pause of the whole process (garbage collection, a long function) answers may

@@ -32,9 +32,8 @@ import { describeNow } from "../../health/server-description.ts";
 import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
+import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 
-/** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
-const PAUSE_MS = 500;
 /** How often a round looks at logins that another request may have begun, and at the time (our choice). */
 const LOGIN_POLL_MS = 5;
 
@@ -93,7 +92,7 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
     confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Map() };
     scope.keep(runRound(scope, primary, confirmation.round));
   }
-  confirmation.renewAt = Math.min(now + PAUSE_MS, at + CONFIRMED_MS);
+  confirmation.renewAt = Math.min(now + MIN_INTERVAL_MS, at + CONFIRMED_MS);
   return now < confirmation.renewAt;
 }
 
@@ -173,7 +172,7 @@ async function runRound(
   const wake = (): void => round.waiting.forEach((end) => end());
   // This runs right before the first call that is woken. One that comes sooner still queues behind them.
   void Promise.resolve().then(() => {
-    const renewAt = isConfirmed ? clock.now() + PAUSE_MS : -Infinity;
+    const renewAt = isConfirmed ? clock.now() + MIN_INTERVAL_MS : -Infinity;
     Object.assign(confirmation, { round: undefined, topology, renewAt });
     wake();
   });
@@ -216,7 +215,8 @@ function askWhatIsOpen(
   const pool = scope.poolOf(primary);
   const isLoggingIn = now < silentBy && isCold(pool.permits);
   const { said, load } = primary.member;
-  const isReported = said && !isUnheard(primary) && primary.roleCheck.checkedAt > since - PAUSE_MS;
+  const isReported = said && !isUnheard(primary) &&
+    primary.roleCheck.checkedAt > since - MIN_INTERVAL_MS;
   const isFollowed = isReported &&
     isFollowedBy(Math.max(endpoints.size - 1, followers), said.report);
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
@@ -243,7 +243,7 @@ function askWhatIsOpen(
   }
   if (!isInDoubt(primary, rivals, now)) return isOpen;
   for (const rival of rivals.filter(isUnheard)) {
-    if (now - (asked.get(rival)?.askedAt ?? -Infinity) < PAUSE_MS) continue;
+    if (now - (asked.get(rival)?.askedAt ?? -Infinity) < MIN_INTERVAL_MS) continue;
     asked.delete(rival);
     isAsking(rival);
   }

@@ -22,7 +22,7 @@ import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 /** The server has to report the connection as idle twice, this far apart, with nothing received in between (our choice). */
 const APART_MS = 500;
 /** How long an answer of the server is used for other statements as well (our choice). */
-const FRESH_MS = 250;
+const FRESH_MS = APART_MS / 2;
 /** TCP sends this much at once (RFC 6928). A larger statement may be on its way for any time. */
 const MAX_BYTES = 14_600;
 

@@ -10,11 +10,10 @@ import { isSyncing } from "../../sharing/shared-state.ts";
 import type { SharedState } from "../../sharing/state.ts";
 import type { FailoverClient } from "../state.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
+import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
 
 /** Between two requests to the store, where there are few isolates: a quarter of a search round's pause (our choice). */
-const PAUSE_MS = 25;
-/** A large fleet would overload the store: there each isolate probes the endpoints, as without a store. */
-const MAX_PAUSE_MS = 100;
+const PAUSE_MS = ROUND_MS / 4;
 /** Most failovers are over by then. If not, the store may have no connection to the database. */
 const LASTS_MS = 2_000;
 
@@ -30,7 +29,8 @@ export function storeToAsk(client: FailoverClient, now: number): SharedState | u
   const since = waitQueue.buffer.phase === "idle" ? now : waitQueue.buffer.since;
   const isInTime = now - since < LASTS_MS &&
     now - Math.max(since, sharedState.answeredAt) < SILENCE_MS.store;
-  return isInTime && sharedState.cached.spreadMs <= MAX_PAUSE_MS ? sharedState : undefined;
+  // A large fleet would overload the store: there each isolate probes the endpoints, as without a store.
+  return isInTime && sharedState.cached.spreadMs <= ROUND_MS ? sharedState : undefined;
 }
 
 /** Whether the next request to the store is due. */

@@ -24,7 +24,7 @@ import {
 import { admitWaiting, applyBufferingEvent, releaseSlowTickets } from "./wait-queue.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope, WaitingCall } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
-import { outagePauseMs, ROUND_MS } from "../../health/rules/probe-schedule.ts";
+import { outagePauseMs, ROUND_MS, SLOW_ROUND_MS } from "../../health/rules/probe-schedule.ts";
 import { spendingDueAt } from "../rules/subrequests.ts";
 import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
@@ -33,7 +33,7 @@ import { describeNow } from "../../health/server-description.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
-const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: 1_000 };
+const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: SLOW_ROUND_MS };
 
 /** Begins the search for the primary at once. Without background timers the waiting calls search instead. */
 export function startSearch(client: FailoverClient): void {

@@ -20,9 +20,7 @@ import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
 import { describeNow } from "../../health/server-description.ts";
-
-/** After so long an admitted call no longer delays the next one (our choice): a slow statement is no slow primary. */
-const SLOW_MS = 100;
+import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
 
 /** An empty queue. */
 export function createWaitQueue(limits: BufferSettings): WaitQueue {
@@ -235,10 +233,10 @@ export function returnTicket(
   if (client.waitQueue.forPrimary.size === 0) admitOthers(client);
 }
 
-/** Slow calls count as answered: otherwise new calls fill the pool, and those that have waited expire. */
+/** Calls that have run for a round count as answered: otherwise new calls fill the pool, and those that have waited expire. */
 export function releaseSlowTickets(client: FailoverClient, now: number): void {
   for (const ticket of client.waitQueue.tickets) {
-    if (now - ticket.at >= SLOW_MS) returnTicket(client, ticket, "answered");
+    if (now - ticket.at >= ROUND_MS) returnTicket(client, ticket, "answered");
   }
 }
 

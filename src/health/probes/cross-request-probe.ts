@@ -11,14 +11,10 @@
 import { silenceMs } from "./probe-connection.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
+import { CONNECT_GRACE_MS } from "../../pool/open-connection.ts";
 
 /** The time between two reads of what another request may have changed (our choice). */
 export const POLL_MS = 10;
-/**
- * How much longer than its limit a probe may take: a connector that ignores its timeout is cut this
- * much later.
- */
-const SLACK_MS = 500;
 /** After this many probes of other requests without a result, a request probes itself. */
 const MAX_AWAITED = 2;
 
@@ -63,5 +59,5 @@ async function resultOfOther(
 function isUnderWay({ client }: HealthScope, endpoint: HealthEndpoint): boolean {
   const { since } = endpoint.sharedProbe;
   return since !== undefined &&
-    client.runtime.clock.now() - since < silenceMs(client, endpoint) + SLACK_MS;
+    client.runtime.clock.now() - since < silenceMs(client, endpoint) + CONNECT_GRACE_MS;
 }

@@ -29,6 +29,8 @@ import { rejoinLateMs } from "../rejoining.ts";
 import { admits, at } from "../rules/circuit-breaker.ts";
 import {
   FAST_INTERVAL_MS,
+  FIRST_CALL_MS,
+  JITTER_RATIO,
   MIN_INTERVAL_MS,
   probeDueAt,
   type ProbeFacts,
@@ -36,12 +38,6 @@ import {
 import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
-
-/** An interval varies by up to this share to either side. */
-const JITTER_RATIO = 0.1;
-
-/** How long the first check waits for the first call's connection, apart from a login that has succeeded (our choice). */
-const FIRST_CALL_MS = 1_000;
 
 /** Listens to the events that bring a check forward. */
 export function watchDoubts(client: HealthClient): void {

@@ -55,10 +55,9 @@ const JUDGED_RATIO = 0.7;
  */
 const JUDGED_WINDOWS = 6;
 /**
- * A descent helped if slowness fell to this share; in proportion it would be {@link JUDGED_RATIO}
- * (our choice).
+ * A descent helped if slowness fell by half as much as the limit did (our choice).
  */
-const HELPED_RATIO = 0.85;
+const HELPED_RATIO = (1 + JUDGED_RATIO) / 2;
 /**
  * After a descent that did not help, no new one begins for this many windows: half a minute (our
  * choice).

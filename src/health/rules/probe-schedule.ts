@@ -11,11 +11,13 @@ import type { Health } from "./health-state.ts";
 /** The least time between two checks of an endpoint that answers (MongoDB's minHeartbeatFrequencyMS). */
 export const MIN_INTERVAL_MS = 500;
 
+/** The interval while calls wait for an endpoint: AWS's (failover2). */
+export const ROUND_MS = 100;
 /**
  * The interval for an endpoint in doubt: most are back in a moment (a restart takes a tenth of a
  * second). This is half as often as AWS's driver probes after a failover, because every process does it.
  */
-export const FAST_INTERVAL_MS = 200;
+export const FAST_INTERVAL_MS: number = 2 * ROUND_MS;
 
 /** After this time a suspect endpoint is no longer checked that often: it answers, but cannot be worked with. */
 const FAST_FOR_MS = 2_000;
@@ -28,6 +30,17 @@ const MAX_INTERVALS = 6;
 
 /** A check whose request was cut off never ends. After this time it counts as over (our choice). */
 const LOST_MS = 15_000;
+/** For so long a search for the primary goes at the pace of the rounds, as AWS's does. */
+const FAST_SEARCH_MS = 30_000;
+/** A search that no call waits for then goes on at MongoDB's pace for unknown servers, for ten minutes (our choice). */
+export const SLOW_ROUND_MS = 1_000;
+const MAX_SEARCH_MS = 600_000;
+/** After so long without news of a refusal of writes, the next one counts as a new one (our choice). */
+export const REFUSAL_VALID_MS = 60_000;
+/** An interval varies by up to this share to either side, so that many processes do not check in step. */
+export const JITTER_RATIO = 0.1;
+/** How long the first check waits for the first call's connection, apart from a login that has succeeded (our choice). */
+export const FIRST_CALL_MS = 1_000;
 
 /** The scheduled checks of one endpoint so far. */
 export interface ProbeHistory {
@@ -126,14 +139,6 @@ function pauseInDoubt(facts: ProbeFacts, from: number): number {
   return facts.isRoleSure ? Infinity : unsureMs;
 }
 
-/** The interval while calls wait for an endpoint, and in the first 30 s of a search for the primary: AWS's (failover2). */
-export const ROUND_MS = 100;
-const FAST_SEARCH_MS = 30_000;
-
-/** A search that no call waits for then goes on at MongoDB's pace for unknown servers, for ten minutes (our choice). */
-const SLOW_ROUND_MS = 1_000;
-const MAX_SEARCH_MS = 600_000;
-
 /** The pause between two checks of the endpoints that are missed; `undefined`: the usual checks are enough. */
 export function outagePauseMs(isWaitedFor: boolean, soughtMs: number): number | undefined {
   if (isWaitedFor || soughtMs < FAST_SEARCH_MS) return ROUND_MS;
@@ -148,6 +153,3 @@ export function loginDueInMs(
 ): number {
   return Math.max(0, askedAt + pauseByAge(now - since, FAST_INTERVAL_MS, mostMs) - now);
 }
-
-/** After so long without news of a refusal of writes, the next one counts as a new one (our choice). */
-export const REFUSAL_VALID_MS = 60_000;

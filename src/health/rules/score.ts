@@ -4,23 +4,7 @@
  * 100 (well) minus the loss of each sign, and never below 0 (dead). Every loss is a whole number,
  * so that those in {@link because} add up to the score.
  *
- * | Sign                        | Free up to | Takes away                    | At most | Why so much |
- * | --------------------------- | ---------- | ----------------------------- | ------- | --- |
- * | circuit open or isolated    |            | all                           | 100     | nothing goes there |
- * | suspicion: down             |            | all                           | 100     | it does not answer |
- * | logins refused, none open   |            | all                           | 100     | no call can be served |
- * | replication stopped         |            | a flat amount                 | 40      | its rows get ever older; alone enough to be under 70 |
- * | circuit half-open           |            | what the rest leaves above 25 | 75      | worth something, but less than any that works |
- * | suspicion: suspect          |            | a flat amount                 | 20      | as one failure where there is little traffic; among a thousand calls it would not show |
- * | calls failed, of the window |            | their share                   | 100     | that share of calls finds no answer there |
- * | calls slow, of the window   |            | half their share              | 50      | late is half as bad as never |
- * | answers against its usual   | 1.5 times  | 10 for each time more         | 40      | it serves still; past 4.5 times it is under the 70 that alerts look for |
- * | connections used            | 80 %       | 1 for each percent more       | 20      | a warning: those open go on, new ones are soon refused |
- * | behind its primary          | 10 s       | 1 for each 3 s more           | 20      | wrong only for those who mind, and they have a lag cap |
- * | transaction check failed    |            | a flat amount                 | 40      | half of its work; alone enough to be under 70 |
- *
- * Fewer than 5 calls count as 5: one failure in one call proves little. An unknown value costs
- * nothing. Slow start is no sign: an endpoint that gets little traffic for a while is not sick.
+ * An unknown value costs nothing. Slow start is no sign: an endpoint that gets little traffic for a while is not sick.
  *
  * @module
  */
@@ -50,20 +34,22 @@ export interface ScoreInput {
 }
 
 const ALL = 100;
+/** A sign of what may come, or one that matters only to some calls. */
+const MINOR = 20;
+/** The endpoint still serves, but this alone takes it under the 70 that alerts look for. */
+const MAJOR = 2 * MINOR;
+/** The most for a half-open circuit: worth something, but less than any endpoint that works. */
 const ON_TRIAL = 25;
-const SUSPECT = 20;
-const ENOUGH_CALLS = 5;
+/** Fewer calls count as this many, so that one failure in one call is a minor sign. */
+const ENOUGH_CALLS = ALL / MINOR;
+/** Late is half as bad as never. */
 const SLOW_CALL = 0.5;
-const FREE_SLOWNESS = 1.5;
-const PER_TIME_SLOWER = 10;
-const MOST_FOR_SLOWNESS = 40;
-const FREE_USED_PERCENT = 80;
-const MOST_FOR_USED = 20;
-const FREE_LAG_S = 10;
-const LAG_S_PER_POINT = 3;
-const MOST_FOR_LAG = 20;
-const NO_TRANSACTIONS = 40;
-const STOPPED = 40;
+/** Up to where a measure costs nothing, and the points for each unit more. */
+const SCALES = {
+  slowness: { free: 1.5, points: 10, most: MAJOR },
+  usedPercent: { free: 80, points: 1, most: MINOR },
+  lagSeconds: { free: 10, points: 1 / 3, most: MINOR },
+} as const;
 
 /** Health from 0 (dead) to 100 (well), a whole number. Allocates nothing. */
 export function score(signs: ScoreInput): number {
@@ -82,7 +68,7 @@ export function because(signs: ScoreInput): string[] {
   );
 }
 
-/** A row of the table above. */
+/** One sign. */
 interface Loss {
   readonly takes: (signs: ScoreInput) => number;
   readonly says: (signs: ScoreInput) => string;
@@ -102,7 +88,7 @@ const LOSSES: readonly Loss[] = [
     says: () => "does not answer",
   },
   {
-    takes: ({ suspicion }) => suspicion === "suspect" ? SUSPECT : 0,
+    takes: ({ suspicion }) => suspicion === "suspect" ? MINOR : 0,
     says: () => "failed recently and has not answered often enough since",
   },
   {
@@ -114,24 +100,23 @@ const LOSSES: readonly Loss[] = [
     says: ({ window }) => ofCalls(window.slow, window.calls, "were slow"),
   },
   {
-    takes: ({ slowness }) =>
-      bounded((slowness - FREE_SLOWNESS) * PER_TIME_SLOWER, MOST_FOR_SLOWNESS),
+    takes: ({ slowness }) => lostTo("slowness", slowness),
     says: ({ slowness }) => `answers take ${slowness.toFixed(1)} times as long as usual`,
   },
   {
-    takes: ({ usedRatio }) => bounded(percent(usedRatio) - FREE_USED_PERCENT, MOST_FOR_USED),
+    takes: ({ usedRatio }) => lostTo("usedPercent", percent(usedRatio)),
     says: ({ usedRatio }) => `${percent(usedRatio)} % of its connections are used`,
   },
   {
-    takes: ({ hasStopped }) => hasStopped === true ? STOPPED : 0,
+    takes: ({ hasStopped }) => hasStopped === true ? MAJOR : 0,
     says: () => "has stopped replicating",
   },
   {
-    takes: ({ lagMs }) => bounded((seconds(lagMs) - FREE_LAG_S) / LAG_S_PER_POINT, MOST_FOR_LAG),
+    takes: ({ lagMs }) => lostTo("lagSeconds", seconds(lagMs)),
     says: ({ lagMs }) => `${seconds(lagMs)} s behind its primary`,
   },
   {
-    takes: ({ canTransact }) => canTransact === false ? NO_TRANSACTIONS : 0,
+    takes: ({ canTransact }) => canTransact === false ? MAJOR : 0,
     says: () => "failed its last transaction check",
   },
 ];
@@ -146,6 +131,11 @@ function lostToSigns(signs: ScoreInput): number {
 /** A limit, not a loss of its own: the window still holds the failures that opened the circuit. */
 function lostToTrial({ phase }: ScoreInput, lost: number): number {
   return phase === "halfOpen" ? Math.max(0, ALL - ON_TRIAL - lost) : 0;
+}
+
+function lostTo(scale: keyof typeof SCALES, value: number): number {
+  const { free, points, most } = SCALES[scale];
+  return bounded((value - free) * points, most);
 }
 
 function lostToCalls(bad: number, calls: number): number {

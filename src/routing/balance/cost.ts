@@ -8,6 +8,7 @@ import { peakMs } from "../../health/rules/load.ts";
 import type { Member } from "../../model/topology.ts";
 import { weightOf } from "./weight.ts";
 
+/** Stands in for the latency of an endpoint that has calls and no answer yet, so that it does not get them all (our choice). */
 const UNKNOWN_MS = 1_000;
 
 /**

@@ -15,6 +15,10 @@ const WITHOUT_CHECKS_MS = 1_000;
 const STORED_MS = 2_000;
 /** The distance of an endpoint that gets no calls is measured again after this time (our choice). */
 const DISTANCE_VALID_MS = 60_000;
+/** A slower answer of a database that scales to zero may have included its start. */
+const WAKING_MS = 300;
+/** A read renews a measurement in the background once this share of the interval is left. */
+const RENEW_RATIO = 0.2;
 
 /** An endpoint, as far as these rules need it. */
 export interface Measured {
@@ -73,9 +77,6 @@ export function isMeasured(endpoint: Measured, criteria: Criteria, at: number): 
   return maxLagMs === undefined || isLagChecked(endpoint, maxLagMs, intervalMs, at);
 }
 
-/** A slower answer of a database that scales to zero may have included its start. */
-const WAKING_MS = 300;
-
 /** Whether a measurement is missing, or soon will be. */
 export function isDue(endpoint: Measured, criteria: Criteria, now: number): boolean {
   const { member: { load }, measuredAt = -Infinity, shared, connector } = endpoint;
@@ -87,9 +88,6 @@ export function isDue(endpoint: Measured, criteria: Criteria, now: number): bool
   if (connector.scalesToZero === true && (load.roundTripMs ?? 0) < WAKING_MS) return false;
   return distance && now - shared.probedAt > DISTANCE_VALID_MS && peakMs(load, now) === 0;
 }
-
-/** A read renews a measurement in the background once this share of the interval is left. */
-const RENEW_RATIO = 0.2;
 
 /** How early a measurement is renewed, and the least time between two attempts at it. */
 export function renewalMs(intervalMs: number): number {

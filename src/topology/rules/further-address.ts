@@ -28,7 +28,7 @@ export function isFurtherAddress(topology: Topology, member: Member, report: Rol
   if (!isBalanced || declared === "primary") return false;
   // A writer's address may lead to a replica and back while it moves.
   return declared === "replica" ||
-    (topology.lastPrimary?.id !== id && writers.some((m) => rankOf(m) === WRITER));
+    (topology.lastPrimary?.id !== id && writers.some((m) => rankOf(m) === LEADS_TO.writer));
 }
 
 /** Whether reads that need the primary have no other way there than a `readOnly` endpoint. */
@@ -52,13 +52,12 @@ export function isBetterAddress(newcomer: Member, present: Member): boolean {
   return lead > 0 || (lead === 0 && newcomer.role === "outdated");
 }
 
-const BALANCER = 0;
-const REPLICA = 1;
-const WRITER = 2;
+/** What an address has led to, the weakest claim first. */
+const LEADS_TO = { balancer: 0, replica: 1, writer: 2 } as const;
 
 function rankOf({ endpoint: { role }, trend }: Member): number {
-  if (trend?.isBalanced === true && role !== "primary") return BALANCER;
-  return role === "replica" ? REPLICA : WRITER;
+  if (trend?.isBalanced === true && role !== "primary") return LEADS_TO.balancer;
+  return role === "replica" ? LEADS_TO.replica : LEADS_TO.writer;
 }
 
 /** The member after its report. It gets no reads from an old primary or a restored backup. */

@@ -9,7 +9,7 @@ import type { Member, Trend } from "../../model/topology.ts";
 import { CONFIRMED_MS } from "./primary-contest.ts";
 
 /** The most servers remembered at one address: Aurora has up to 15 readers and a writer. */
-const MAX_SERVERS = 16;
+export const MAX_SERVERS = 16;
 
 /** The trend after one more report. */
 export function nextTrend(
