@@ -51,11 +51,11 @@ export function attributeFailure(
     endpoint.answeredAt = operation.now;
   }
   tellAttempt(operation, endpoint, outcome);
+  endpoint.failed++;
+  endpoint.lastFailure = outcome.kind;
   const isLine = outcome.kind === "disconnected" && outcome.scope === "endpoint" &&
     failure !== undefined && outcome.relayed === undefined;
   if (!isLine) return reportFailure(client, endpoint, operation, outcome);
-  endpoint.failed++;
-  endpoint.lastFailure = outcome.kind;
   const context = { round: operation.circuitRound, by: "query" } as const;
   reportAfterProbe(operation.scope, endpoint, context, reportBrokenConnection);
 }

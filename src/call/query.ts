@@ -49,7 +49,8 @@ export async function retryQuery(
 ): Promise<Result> {
   const { scope } = operation;
   try {
-    const retry = retryOrThrow(thrown, endpoint, operation);
+    operation.endpoint ??= endpoint;
+    const retry = retryOrThrow(thrown, operation);
     if (retry !== undefined) await retry;
   } catch (error) {
     scope.client.hooks.ended?.(scope, operation);
@@ -68,15 +69,13 @@ async function run<R>(
   const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
   try {
     for (let after: LastStep = "start";;) {
-      const selected = selectServer(client, operation, after);
-      after = "lacks" in selected ? selected.lacks : "attempt";
       try {
+        const selected = selectServer(client, operation, after);
+        after = "lacks" in selected ? selected.lacks : "attempt";
         if ("lacks" in selected) await awaitFacts(operation, selected);
         else return succeed(await attemptOnce<R>(client, selected, operation), selected, operation);
       } catch (thrown) {
-        const endpoint = "lacks" in selected ? selected.candidate : selected;
-        if (endpoint === undefined) throw thrown;
-        const retry = retryOrThrow(thrown, endpoint, operation);
+        const retry = retryOrThrow(thrown, operation);
         if (retry !== undefined) await retry;
       }
     }
@@ -98,13 +97,13 @@ function succeed<R>(answer: Answer<R>, chosen: HealthEndpoint, operation: Operat
   return result;
 }
 
-/** Not async: calls that are woken together have to go on after the same number of microtasks, to keep their order. */
-function retryOrThrow(
-  thrown: unknown,
-  chosen: HealthEndpoint,
-  operation: Operation,
-): Promise<void> | undefined {
-  const { endpoint = chosen, scope: { client } } = operation;
+/**
+ * What is no failure of an attempt, such as the lack of an endpoint, is thrown on.
+ * Not async: calls that are woken together have to go on after the same number of microtasks, to keep their order.
+ */
+function retryOrThrow(thrown: unknown, operation: Operation): Promise<void> | undefined {
+  const { endpoint, scope: { client } } = operation;
+  if (endpoint === undefined) throw thrown;
   if (client.hooks.skipsStaleReplica?.(client, endpoint, operation, thrown) === true) {
     return undefined;
   }

@@ -83,8 +83,6 @@ export type Fact =
 export interface MissingFacts {
   readonly lacks: Fact;
   readonly limitMs: number;
-  /** The server that the call would get. If the wait fails, that counts as an unsent attempt there. */
-  readonly candidate?: HealthEndpoint;
   /**
    * Asks for the facts. The wait ends when the promise settles, or at `wake`. Absent: the call polls, because the facts may
    * arrive in another request, and requests in Workers cannot wake each other.

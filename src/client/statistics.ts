@@ -67,6 +67,7 @@ function rowOf(client: ClientState, used: EndpointState, now: number): EndpointS
 function endpointStats(client: ClientState, endpoint: EndpointState, now: number): EndpointStats {
   const { member, vitals } = endpoint;
   const { endpoint: declared, load } = member;
+  const { settings } = client;
   const status = statusOf(client, endpoint, now);
   return {
     id: declared.host?.name ?? endpoint.id,
@@ -79,7 +80,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     answered: endpoint.answered,
     failed: endpoint.failed,
     lastFailure: endpoint.lastFailure,
-    perSecond: (status.window.calls * 1_000) / client.settings.circuit.windowMs,
+    perSecond: (status.window.calls * 1_000) / settings.circuit.windowMs,
     latencyMs: load.latencyMs,
     ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },

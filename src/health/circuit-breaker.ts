@@ -12,22 +12,22 @@ import { hasStopped } from "./rules/replication-lag.ts";
 import { at, type Circuit, type CircuitEvent, stepCircuit } from "./rules/circuit-breaker.ts";
 import { score, type ScoreInput } from "./rules/score.ts";
 import { slowness } from "../time/pace.ts";
-import { type CallTotals, clear, totals } from "../time/window.ts";
+import { clear, totals } from "../time/window.ts";
 import { updatePanic } from "./panic-threshold.ts";
 import { beginSlowStart } from "./slow-start.ts";
 import { recordOpenReason } from "./unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
-/**
- * Reads what the reducer needs to know of a call that may open the circuit. The jitter's random
- * number is drawn here, because the reducer is pure.
- */
-export function circuitInput(
+/** Applies a result that may open the circuit. The jitter's random number is drawn here, because the reducer is pure. */
+export function countAgainstCircuit(
   client: HealthClient,
   endpoint: HealthEndpoint,
-  now: number,
-): { totals: CallTotals; random: number } {
-  return { totals: totals(endpoint.window, now), random: client.runtime.random() };
+  result: { readonly type: "failure" | "broken" | "slow" | "down"; readonly round?: number },
+  because: string,
+): void {
+  const { clock, random } = client.runtime;
+  const event = { ...result, totals: totals(endpoint.window, clock.now()), random: random() };
+  moveCircuit(client, endpoint, event, because);
 }
 
 /** Applies an event to the circuit, and emits an event when its phase changed. */

@@ -5,14 +5,13 @@
  * @module
  */
 
-import type { VitalSign } from "../model/event.ts";
-import { because as deductions, type ScoreInput } from "./rules/score.ts";
+import { because as deductions } from "./rules/score.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";
-import { circuitInput, moveCircuit, rescore, scoreInput } from "./circuit-breaker.ts";
+import { countAgainstCircuit, moveCircuit, rescore, scoreInput } from "./circuit-breaker.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
-/** Applies one result. An answer of an endpoint that is alive allocates nothing. */
+/** Applies one result. */
 export function updateHealth(
   client: HealthClient,
   endpoint: HealthEndpoint,
@@ -40,14 +39,7 @@ export function updateHealth(
   }
   // Without this, an endpoint without calls would stay in service until its first callers had
   // failed.
-  if (state === "down") {
-    moveCircuit(
-      client,
-      endpoint,
-      { type: "down", ...circuitInput(client, endpoint, now) },
-      "it is down",
-    );
-  }
+  if (state === "down") countAgainstCircuit(client, endpoint, { type: "down" }, "it is down");
   rescore(endpoint, now);
 }
 
@@ -57,34 +49,16 @@ export function suspect(client: HealthClient, endpoint: HealthEndpoint): void {
   updateHealth(client, endpoint, { type: "failed", by: "query" });
 }
 
-/** These events are shared, so that the usual answer allocates nothing. */
-export const ANSWERED_QUERY: HealthEvent = { type: "answered", by: "query" };
-export const ANSWERED_PROBE: HealthEvent = { type: "answered", by: "probe" };
-
-/**
- * An endpoint with nothing wrong: with one sign replaced, the reasons are those of that sign alone.
- */
-const WELL: ScoreInput = {
-  phase: "closed",
-  window: { calls: 0, failures: 0, slow: 0 },
-  suspicion: "alive",
-  slowness: 0,
-};
-
 /** Emits an event if the set of warnings changed. */
 export function emitWarnings(client: HealthClient, endpoint: HealthEndpoint): void {
-  const { usedRatio, lagMs, canTransact } = scoreInput(endpoint, client.runtime.clock.now());
+  const input = scoreInput(endpoint, client.runtime.clock.now());
   const { maxLagMs = Infinity } = client.settings.readPreference;
-  const told: Record<VitalSign, readonly string[]> = {
-    connections: deductions({ ...WELL, usedRatio }),
-    lag: deductions({ ...WELL, lagMs }),
-    transaction: deductions({ ...WELL, canTransact }),
-  };
-  const isLate = lagMs !== undefined && lagMs > maxLagMs;
-  const signs = (Object.keys(told) as VitalSign[]) // its own keys
-    .filter((sign) => told[sign].length > 0 || (sign === "lag" && isLate));
+  const isLate = (input.lagMs ?? -Infinity) > maxLagMs;
+  const signs = (["connections", "lag", "transaction"] as const).filter((sign) =>
+    deductions(input, sign).length > 0 || (sign === "lag" && isLate)
+  );
   if (signs.join() === endpoint.warnings.join()) return;
   endpoint.warnings = signs;
-  const words = signs.flatMap((sign) => told[sign]);
+  const words = signs.flatMap((sign) => deductions(input, sign));
   client.bus.emit({ type: "vitals", endpoint: endpoint.id, signs, because: words });
 }

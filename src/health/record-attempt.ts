@@ -5,17 +5,17 @@
  * @module
  */
 
-import { at, type CircuitEvent } from "./rules/circuit-breaker.ts";
+import { at } from "./rules/circuit-breaker.ts";
 import { isHoldfastError } from "../errors.ts";
 import type { HealthSource } from "./rules/health-state.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
 import { note } from "../observability/rules/latency.ts";
 import { record } from "../time/window.ts";
-import { circuitInput, moveCircuit, rescore } from "./circuit-breaker.ts";
+import { countAgainstCircuit, moveCircuit, rescore } from "./circuit-breaker.ts";
 import { lowerLimit, recordServiceTime, recordTimeout } from "./adaptive-concurrency.ts";
 import { sweepIfDue } from "./outlier-detection.ts";
 import { countRead } from "../topology/replication-positions.ts";
-import { ANSWERED_PROBE, ANSWERED_QUERY, updateHealth } from "./health-state.ts";
+import { updateHealth } from "./health-state.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
@@ -32,7 +32,7 @@ export function reportSuccess(
     return reportOvertaken(client, endpoint, operation.circuitRound);
   }
   tellAttempt(operation, endpoint, undefined);
-  const { now } = operation;
+  const { now, circuitRound: round } = operation;
   const { slowCallMs, slowCallRatio } = client.settings.circuit;
   const slow = slowCallRatio !== undefined && operation.serviceMs >= slowCallMs;
   endpoint.answered++;
@@ -42,18 +42,10 @@ export function reportSuccess(
   record(endpoint.window, now, slow ? "slow" : "success");
   recordServiceTime(client, endpoint, operation);
   sweepIfDue(client, now);
-  if (endpoint.health.state !== "alive") reportAlive(client, endpoint, operation.circuitRound);
+  if (endpoint.health.state !== "alive") reportAlive(client, endpoint, round);
   countRead(client, endpoint, operation);
-  if (slow) {
-    const event: CircuitEvent = {
-      type: "slow",
-      ...circuitInput(client, endpoint, now),
-      round: operation.circuitRound,
-    };
-    moveCircuit(client, endpoint, event, "too many slow calls");
-  } else {
-    recordAnswer(client, endpoint, operation);
-  }
+  if (slow) countAgainstCircuit(client, endpoint, { type: "slow", round }, "too many slow calls");
+  else recordAnswer(client, endpoint, round);
 }
 
 /** Records a failure. Only a failure of the endpoint itself counts for its circuit. */
@@ -63,23 +55,22 @@ export function reportFailure(
   operation: HealthOperation,
   outcome: Outcome,
 ): void {
-  endpoint.failed++;
-  endpoint.lastFailure = outcome.kind;
+  const { circuitRound: round } = operation;
   switch (outcome.scope) {
     case "endpoint":
       if (outcome.kind === "overloaded") lowerLimit(client, endpoint);
       // A full server still serves callers that have a connection: an open circuit would stop those
       // too.
       if (outcome.kind === "overloaded" && outcome.isThere === true) {
-        return reportOvertaken(client, endpoint, operation.circuitRound);
+        return reportOvertaken(client, endpoint, round);
       }
       return reportEndpointFailure(client, endpoint, outcome.kind, {
-        round: operation.circuitRound,
-        by: countsAsProbe(client, endpoint, operation.circuitRound) ? "probe" : "query",
+        round,
+        by: countsAsProbe(client, endpoint, round) ? "probe" : "query",
       });
     case "statement":
       // A database that refuses a statement has answered: for its circuit that is a success.
-      return recordAnswer(client, endpoint, operation);
+      return recordAnswer(client, endpoint, round);
     case "client":
       // A caller's short deadline is no failure of the endpoint: the circuit only moves if the
       // endpoint does not answer a probe either (`reportAfterProbe`). The time the statement has taken
@@ -88,7 +79,7 @@ export function reportFailure(
         recordTimeout(client, endpoint, operation);
         sweepIfDue(client, operation.now);
       }
-      return reportOvertaken(client, endpoint, operation.circuitRound);
+      return reportOvertaken(client, endpoint, round);
   }
 }
 
@@ -102,26 +93,14 @@ function reportAlive(client: HealthClient, endpoint: HealthEndpoint, round: numb
   if (isBackAtOnce(client, endpoint)) return reportRecovered(client, endpoint, ANSWERS);
   // An attempt of the present round began after the circuit opened, and counts like a probe. An
   // earlier one says nothing about the time since.
-  updateHealth(
-    client,
-    endpoint,
-    round === endpoint.circuit.round ? ANSWERED_PROBE : ANSWERED_QUERY,
-  );
+  const by = round === endpoint.circuit.round ? "probe" : "query";
+  updateHealth(client, endpoint, { type: "answered", by });
 }
 
-function recordAnswer(
-  client: HealthClient,
-  endpoint: HealthEndpoint,
-  operation: HealthOperation,
-): void {
+function recordAnswer(client: HealthClient, endpoint: HealthEndpoint, round: number): void {
   const { circuit } = endpoint;
   if (circuit.phase === "closed" && circuit.failures === 0) return;
-  moveCircuit(
-    client,
-    endpoint,
-    { type: "success", round: operation.circuitRound },
-    "trials succeeded",
-  );
+  moveCircuit(client, endpoint, { type: "success", round }, "trials succeeded");
 }
 
 /** Which kind of attempt an endpoint failed, and in which round of its circuit. */
@@ -145,12 +124,7 @@ export function reportEndpointFailure(
   endpoint.sweep.failures++;
   sweepIfDue(client, now);
   updateHealth(client, endpoint, { type: "failed", by });
-  moveCircuit(
-    client,
-    endpoint,
-    { type: "failure", ...circuitInput(client, endpoint, now), round },
-    kind,
-  );
+  countAgainstCircuit(client, endpoint, { type: "failure", round }, kind);
   rescore(endpoint, now);
 }
 
@@ -165,8 +139,7 @@ export function reportBrokenConnection(
 ): void {
   const now = client.runtime.clock.now();
   record(endpoint.window, now, "failure");
-  const event: CircuitEvent = { type: "broken", ...circuitInput(client, endpoint, now), round };
-  moveCircuit(client, endpoint, event, "lines break");
+  countAgainstCircuit(client, endpoint, { type: "broken", round }, "lines break");
   rescore(endpoint, now);
 }
 

@@ -28,7 +28,7 @@ export async function findPrimaryAgain(
 ): Promise<void> {
   const { client } = scope;
   await requestCheck(scope, endpoint);
-  if (endpoint.member.role === "primary") await investigateRefusal(scope, endpoint, searchPrimary);
+  if (endpoint.member.role === "primary") await investigateRefusal(scope, endpoint);
   else await searchPrimary(scope);
   if (isRefusing(client, endpoint)) beginPrimarySearch(client, endpoint);
 }

@@ -127,7 +127,6 @@ export function sendSteps(
   for (const { plan } of operations) holder.noteState(plan);
   whole.attempts = 1;
   whole.circuitRound = endpoint.circuit.round;
-  const missing = missingConfirmation(endpoint, whole);
   return new Promise((resolve) => {
     const end = (answers: readonly Answer[], failed?: FailedStep): void => {
       for (const operation of operations) {
@@ -152,13 +151,19 @@ export function sendSteps(
         fail(error);
       }
     };
-    if (missing === undefined) return start();
-    awaitFacts(whole, missing).then(start, (error: unknown) => {
+    const refuse = (error: unknown): void => {
       // As an attempt that is given up: steps that were sent with the login may still run on the connection.
       if (holder.lease) holder.scope.poolOf(endpoint).destroy(holder.lease, "abandoned");
       holder.lease = undefined;
       fail(error);
-    });
+    };
+    try {
+      const missing = missingConfirmation(endpoint, whole);
+      if (missing === undefined) start();
+      else awaitFacts(whole, missing).then(start, refuse);
+    } catch (error) {
+      refuse(error);
+    }
   });
 }
 

@@ -51,15 +51,15 @@ function askRoles(
   afterwards?: (client: CallClient) => void,
 ): MissingFacts | undefined {
   const { scope, now, deadlineAt } = operation;
-  const [candidate] = endpoints;
-  return candidate && {
+  const [first] = endpoints;
+  return first && {
     lacks: "role",
-    candidate,
     limitMs: deadlineAt - now,
     request: () => Promise.all(endpoints.map((one) => requestCheck(scope, one))),
     review(end): undefined {
-      const silent = endpoints.findLast(isUnasked) ?? candidate;
+      const silent = endpoints.findLast(isUnasked) ?? first;
       if (end !== "done") failUnsent(silent, operation, endedEarly(operation, end, doubt));
+      // oxlint-disable-next-line no-restricted-properties -- ends the state, and does not read it
       for (const one of endpoints) one.mayBeOutdated = false;
       afterwards?.(scope.client);
     },

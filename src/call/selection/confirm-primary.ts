@@ -37,7 +37,10 @@ import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 /** How often a round looks at logins that another request may have begun, and at the time (our choice). */
 const LOGIN_POLL_MS = 5;
 
-/** Whether the call has to wait before it is sent to the endpoint, which may have lost its role by then. */
+/**
+ * Whether the call has to wait before it is sent to the endpoint, which may have lost its role by then. Throws
+ * for a write while two primaries are in dispute.
+ */
 export function missingConfirmation(
   endpoint: HealthEndpoint,
   operation: Operation,
@@ -55,13 +58,7 @@ export function missingConfirmation(
   if (mustWait && pinnedConnection?.onLogin !== undefined) return undefined;
   if (mustWait) return confirmation.round && join(confirmation.round, endpoint, operation);
   const refusal = topology.disputed && refusalOf(operation);
-  return refusal && {
-    lacks: "confirmation",
-    candidate: endpoint,
-    limitMs: 0,
-    request: (wake) => void wake(),
-    review: () => failUnsent(endpoint, operation, refusal),
-  };
+  return refusal && failUnsent(endpoint, operation, refusal);
 }
 
 function writes({ work, safety, pinnedConnection }: Operation): boolean {
@@ -108,7 +105,7 @@ function isInDoubt(
 
 function join(
   round: ConfirmationRound,
-  candidate: HealthEndpoint,
+  endpoint: HealthEndpoint,
   operation: Operation,
 ): MissingFacts {
   const { scope, now, deadlineAt, pinnedConnection } = operation;
@@ -117,11 +114,10 @@ function join(
   round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
   if (pinnedConnection?.lease === undefined) {
     const wanted = scope.isRequest ? round.waiting.size + 1 : 1;
-    void scope.poolOf(candidate).growTowards(wanted, "first need");
+    void scope.poolOf(endpoint).growTowards(wanted, "first need");
   }
   return {
     lacks: "confirmation",
-    candidate,
     limitMs: deadlineAt - now,
     request: (wake) => void round.waiting.set(operation, wake),
     review(end): undefined {
@@ -131,7 +127,7 @@ function join(
         : endedEarly(operation, end, "another endpoint may have become the primary");
       if (error === undefined) return;
       round.holdsCalls = round.waiting.size > 0;
-      failUnsent(candidate, operation, error);
+      failUnsent(endpoint, operation, error);
     },
   };
 }

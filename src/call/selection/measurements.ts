@@ -22,11 +22,12 @@ import { requestMeasurement } from "../../health/probes/requests.ts";
 
 /** Begins the measurements that are due. `undefined`: the read need not wait for them. */
 export function missingMeasurements(
-  { settings, endpoints }: CallClient,
+  client: CallClient,
   operation: Operation,
 ): MissingFacts | undefined {
   const { mode, maxLagMs } = operation.preference;
   if (mode === "primary" || operation.work !== "read") return undefined;
+  const { settings, endpoints } = client;
   const distance = mode === "nearest" || settings.balance === responseTime;
   const score = settings.balance === healthBased;
   if (maxLagMs === undefined && !distance && !score) return undefined;
@@ -34,7 +35,8 @@ export function missingMeasurements(
   const criteria = { maxLagMs, distance, score, intervalMs: settings.probe.intervalMs };
   operation.lagsAsOf = operation.now;
   for (const endpoint of endpoints.values()) {
-    if (isDue(endpoint, criteria, operation.now)) return measureTiers(operation, criteria);
+    const { sleep } = describeServer(client, endpoint, operation.now);
+    if (isDue(endpoint, criteria, operation.now, !!sleep)) return measureTiers(operation, criteria);
   }
   return undefined;
 }
@@ -88,7 +90,8 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
 
   function measureIfDue(endpoint: HealthEndpoint, criteria: Criteria, hasPeer: boolean): void {
     const { now } = operation;
-    if (asked.has(endpoint) || !isDue(endpoint, criteria, since)) return;
+    const { sleep } = describeServer(scope.client, endpoint, now);
+    if (asked.has(endpoint) || !isDue(endpoint, criteria, since, !!sleep)) return;
     const { measurementAskedAt: last = -Infinity } = endpoint;
     // If a first read took whichever is known first, new clients would all take the same one.
     const isAwaited = !isMeasured(endpoint, criteria, since) &&

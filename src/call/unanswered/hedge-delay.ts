@@ -7,11 +7,16 @@
 
 import { note, noted, quantiles } from "../../observability/rules/latency.ts";
 import { recordServiceTime } from "../../health/adaptive-concurrency.ts";
-import { reportOvertaken, reportProbeSuccess } from "../../health/record-attempt.ts";
+import {
+  hasOpenedSince,
+  reportOvertaken,
+  reportProbeSuccess,
+} from "../../health/record-attempt.ts";
 import { hedgeDelayMs } from "../rules/hedge.ts";
 import type { CallClient, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { reportAfterProbe } from "../attribute-failure.ts";
+import { describeNow } from "../../health/server-description.ts";
 
 /** With fewer answers, the slowest one is not even a 90th percentile. */
 const MIN_ANSWERS = 10;
@@ -54,7 +59,7 @@ export function reportOvertakenFirst(
   }
   const isSilent = endpoint.answeredWhenOvertaken === endpoint.answered;
   endpoint.answeredWhenOvertaken = endpoint.answered;
-  if (endpoint.circuit.phase !== "closed" && endpoint.circuit.round === circuitRound) {
+  if (describeNow(client, endpoint).phase !== "closed" && !hasOpenedSince(endpoint, operation)) {
     const context = { round: circuitRound, by: "probe" } as const;
     return reportAfterProbe(operation.scope, endpoint, context, reportProbeSuccess);
   }

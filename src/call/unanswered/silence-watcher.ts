@@ -175,10 +175,11 @@ export class SilenceWatcher {
   async #checkConnection(): Promise<void> {
     const attempt = this.#attempt;
     const { endpoint, lease, operation: { scope: { client }, circuitRound } } = attempt;
+    const { settings } = client;
     if (lease === undefined || attempt.isSettled || this.#isCheckingConnection) return;
     // The probe serves as the trial, or one long statement would keep all other calls from a server that is back.
     const isOnTrial = describeNow(client, endpoint).phase === "halfOpen";
-    if (isOnTrial && client.settings.circuit.slowCallRatio === undefined) {
+    if (isOnTrial && settings.circuit.slowCallRatio === undefined) {
       reportProbeSuccess(client, endpoint, circuitRound);
     }
     const received = lease.connection.backend?.received;

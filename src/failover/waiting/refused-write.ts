@@ -13,7 +13,7 @@ import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
 import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";
-import { awaitContest } from "./find-primary.ts";
+import { awaitContest, searchPrimary } from "./find-primary.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 
 /**
@@ -23,7 +23,6 @@ import { requestCheck } from "../../health/probes/requests.ts";
 export async function investigateRefusal(
   scope: FailoverScope,
   endpoint: HealthEndpoint,
-  search: (scope: FailoverScope) => Promise<void>,
 ): Promise<boolean> {
   const { client, pending } = scope;
   const { clock } = client.runtime;
@@ -33,7 +32,7 @@ export async function investigateRefusal(
   if (scope.isRequest) {
     // A request's sessions are as new as the request, and it shares no promise with other requests.
     if (dueMs === 0) refusals.askedAt = metAt;
-    await (dueMs === 0 ? search(scope) : requestCheck(scope, endpoint));
+    await (dueMs === 0 ? searchPrimary(scope) : requestCheck(scope, endpoint));
     return true;
   }
   if (dueMs > 0) {
@@ -46,7 +45,7 @@ export async function investigateRefusal(
     refusals.isOpen = true;
     await pending.primarySearch;
   }
-  await search(scope);
+  await searchPrimary(scope);
   await awaitContest(scope);
   return refusals.takesWrites;
 }

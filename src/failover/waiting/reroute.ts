@@ -11,7 +11,6 @@ import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { missingEndpoint } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
-import { searchPrimary } from "./find-primary.ts";
 import { isRefusing } from "./primary-availability.ts";
 import { investigateRefusal } from "./refused-write.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
@@ -37,7 +36,7 @@ export async function reroute(
     await waitFor(client, operation, requestCheck(operation.scope, refused));
   }
   if (refused.member.role !== "primary") return selectAnew(client, operation);
-  const inquiry = investigateRefusal(operation.scope, refused, searchPrimary);
+  const inquiry = investigateRefusal(operation.scope, refused);
   await waitFor(client, operation, inquiry);
   if (refused.member.role !== "primary") return selectAnew(client, operation);
   operation.tried = [];

@@ -40,7 +40,7 @@ import { earlierCandidate } from "../../topology/presumed-primary.ts";
 import { rivalsOf } from "../../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "../record-attempt.ts";
 import { updateRejoinStatus } from "../../topology/rejoin-status.ts";
-import { ANSWERED_PROBE, updateHealth } from "../health-state.ts";
+import { updateHealth } from "../health-state.ts";
 import { isRemoved } from "./is-monitored.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
@@ -129,7 +129,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   const { report } = found;
   if (report === undefined) return found;
   endpoint.shared.probedAt = client.runtime.clock.now();
-  updateHealth(client, endpoint, ANSWERED_PROBE);
+  updateHealth(client, endpoint, { type: "answered", by: "probe" });
   // The store may know that it is an old primary.
   const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
   if (shared !== undefined) await shared;

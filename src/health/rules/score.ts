@@ -9,7 +9,7 @@
  * @module
  */
 
-import type { CircuitPhase, HealthState } from "../../model/event.ts";
+import type { CircuitPhase, HealthState, VitalSign } from "../../model/event.ts";
 
 /** What is known of an endpoint. */
 export interface ScoreInput {
@@ -57,19 +57,21 @@ export function score(signs: ScoreInput): number {
   return Math.max(0, ALL - lost - lostToTrial(signs, lost));
 }
 
-/** Each loss in words and numbers, the gravest kind first: `"12 of 40 calls failed: −30"`. */
-export function because(signs: ScoreInput): string[] {
+/** Each loss in words and numbers, the gravest kind first: `"12 of 40 calls failed: −30"`; or `only` that of one sign. */
+export function because(signs: ScoreInput, only?: VitalSign): string[] {
   const trial: Loss = {
     takes: () => lostToTrial(signs, lostToSigns(signs)),
     says: () => "its circuit is half-open",
   };
-  return [...LOSSES, trial].flatMap(({ takes, says }) =>
-    takes(signs) > 0 ? `${says(signs)}: −${takes(signs)}` : []
+  return [...LOSSES, trial].flatMap(({ sign, takes, says }) =>
+    (only ?? sign) === sign && takes(signs) > 0 ? `${says(signs)}: −${takes(signs)}` : []
   );
 }
 
 /** One sign. */
 interface Loss {
+  /** Its name in the event `vitals`. */
+  readonly sign?: VitalSign;
   readonly takes: (signs: ScoreInput) => number;
   readonly says: (signs: ScoreInput) => string;
 }
@@ -104,6 +106,7 @@ const LOSSES: readonly Loss[] = [
     says: ({ slowness }) => `answers take ${slowness.toFixed(1)} times as long as usual`,
   },
   {
+    sign: "connections",
     takes: ({ usedRatio }) => lostTo("usedPercent", percent(usedRatio)),
     says: ({ usedRatio }) => `${percent(usedRatio)} % of its connections are used`,
   },
@@ -112,10 +115,12 @@ const LOSSES: readonly Loss[] = [
     says: () => "has stopped replicating",
   },
   {
+    sign: "lag",
     takes: ({ lagMs }) => lostTo("lagSeconds", seconds(lagMs)),
     says: ({ lagMs }) => `${seconds(lagMs)} s behind its primary`,
   },
   {
+    sign: "transaction",
     takes: ({ canTransact }) => canTransact === false ? MAJOR : 0,
     says: () => "failed its last transaction check",
   },

@@ -25,7 +25,6 @@ export interface Measured {
   readonly member: Member;
   readonly measuredAt?: number;
   readonly shared: { readonly lagAt: number; readonly probedAt: number };
-  readonly connector: { readonly scalesToZero?: boolean };
 }
 
 /** What a read's selection depends on. */
@@ -78,14 +77,19 @@ export function isMeasured(endpoint: Measured, criteria: Criteria, at: number): 
 }
 
 /** Whether a measurement is missing, or soon will be. */
-export function isDue(endpoint: Measured, criteria: Criteria, now: number): boolean {
-  const { member: { load }, measuredAt = -Infinity, shared, connector } = endpoint;
+export function isDue(
+  endpoint: Measured,
+  criteria: Criteria,
+  now: number,
+  sleeps: boolean,
+): boolean {
+  const { member: { load }, measuredAt = -Infinity, shared } = endpoint;
   const { distance, score, intervalMs } = criteria;
   if (!isMeasured(endpoint, criteria, now + renewalMs(intervalMs))) return true;
   if (score && now - Math.max(measuredAt, shared.lagAt) > (intervalMs || DISTANCE_VALID_MS)) {
     return true;
   }
-  if (connector.scalesToZero === true && (load.roundTripMs ?? 0) < WAKING_MS) return false;
+  if (sleeps && (load.roundTripMs ?? 0) < WAKING_MS) return false;
   return distance && now - shared.probedAt > DISTANCE_VALID_MS && peakMs(load, now) === 0;
 }
 
