@@ -31,7 +31,6 @@ import { causeOf, saidBy } from "../outcomes/error-details.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import { lastErrorOf, mainError, saidOf } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { LastError } from "../topology/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
@@ -178,8 +177,11 @@ export function noEndpointError(
   operation: Operation,
   nowhere: NoEndpoint,
 ): HoldfastError {
-  const among = nowhere.because === "circuits" ? nowhere.members : client.topology.members;
-  const errors = among.flatMap((member) => lastErrorOfMember(client, member) ?? []);
+  const among = endpointsOf(
+    client,
+    nowhere.because === "circuits" ? nowhere.members : client.topology.members,
+  );
+  const errors = among.flatMap((one) => lastErrorOf(one) ?? []);
   // A refused login says more than a host that is down.
   const lastError = mainError(errors);
   const facts: ErrorFacts = {
@@ -190,9 +192,7 @@ export function noEndpointError(
   const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {
     // The call has waited for an answer, and the failures were too few to open the circuit.
-    if (
-      endpointsOf(client, among).some((one) => describeNow(client, one).phase === "closed")
-    ) {
+    if (among.some((one) => describeNow(client, one).phase === "closed")) {
       return new UnavailableError(
         `No endpoint that may serve this ${operation.work} has answered in time: ${map}`,
         facts,
@@ -208,21 +208,16 @@ export function noEndpointError(
   }
   const wanted = wantedBy(operation);
   // An endpoint of unknown role that fails may be the one that is needed: the topology is not what is wrong.
-  const unasked = among.find((m) =>
-    m.role === "unknown" && lastErrorOfMember(client, m) !== undefined
-  );
+  const unasked = among.find((one) => one.member.role === "unknown" && lastErrorOf(one));
   if (unasked !== undefined) {
-    const { id } = unasked.endpoint;
-    const cause = `Endpoint "${id}"${atAddress(client.endpoints.get(id))}: ${
-      lastErrorOfMember(client, unasked)?.message
-    }`;
+    const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${lastErrorOf(unasked)?.message}`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
     return new UnavailableError(among.length === 1 ? cause : cause + others, facts);
   }
   return new NoEndpointError(
     `There is no endpoint to go to: ${wanted} is needed, known are ${map}${
-      adviceFor(among, operation)
+      adviceFor(client.topology.members, operation)
     }`,
     facts,
   );
@@ -250,20 +245,19 @@ function wantedBy({ work, preference: { mode, tags, maxLagMs } }: Operation): st
     (maxLagMs === undefined || mode === "primary" ? "" : `, at most ${maxLagMs} ms behind,`);
 }
 
-function lastErrorOfMember(client: CallClient, { endpoint }: Member): LastError | undefined {
-  return lastErrorOf(client.endpoints.get(endpoint.id));
-}
-
-/** Each endpoint with its role and its last failure. */
-export function describeEndpoints(client: CallClient, members: readonly Member[]): string {
+/** Each endpoint with its role, the reason why calls avoid it, and its last failure. */
+export function describeEndpoints(
+  client: CallClient,
+  endpoints: readonly HealthEndpoint[],
+): string {
   let length = 0;
-  return members.map((member) => {
-    const { endpoint: { id }, role, draining } = member;
-    const error = lastErrorOfMember(client, member);
-    const at = error || role === "unknown" ? atAddress(client.endpoints.get(id)) : "";
-    const reason = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
-    length += reason.length;
-    return `${id} (${role}${at}${draining ? ", draining" : ""}${reason})`;
+  return endpoints.map((endpoint) => {
+    const { role, reasons: [reason = role] } = describeNow(client, endpoint);
+    const error = lastErrorOf(endpoint);
+    const at = error || role === "unknown" ? atAddress(endpoint) : "";
+    const failure = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
+    length += failure.length;
+    return `${endpoint.id} (${role}${at}${reason === role ? "" : `, ${reason}`}${failure})`;
   }).join(", ");
 }
 

@@ -214,6 +214,11 @@ export interface HedgeEventRecord {
   readonly afterMs: number;
   /** `sent`: the second attempt started. `over`: the hedged read ended. */
   readonly phase: "sent" | "over";
+  /**
+   * With `sent`: why the read did not wait for the first endpoint. `slow`: by the option `hedge`. `overdue`: it gave no sign
+   * of life. Otherwise the reason why calls avoid it by now, such as `suspect`.
+   */
+  readonly because?: string;
   /** The endpoint that responded first. `neither`: both failed, the failure of one was final, or a third responded. */
   readonly winner?: "first" | "second" | "neither";
 }

@@ -209,12 +209,17 @@ export class HedgedRead<R> implements OverdueListener {
   }
 
   #emit(hedge: Attempt<R>, afterMs: number, winner?: "first" | "second" | "neither"): void {
-    this.#operation.scope.client.bus.emit({
+    const { endpoint, timer, operation: { scope: { client } } } = this.#first;
+    const { finding } = timer.watcher;
+    const because = finding === "reported" ? describeNow(client, endpoint).reasons[0] : undefined;
+    client.bus.emit({
       type: "hedge",
-      endpoint: this.#first.endpoint.id,
+      endpoint: endpoint.id,
       to: hedge.endpoint.id,
       afterMs,
-      ...(winner === undefined ? { phase: "sent" } : { phase: "over", winner }),
+      ...(winner === undefined
+        ? { phase: "sent", because: because ?? finding }
+        : { phase: "over", winner }),
     });
   }
 }
