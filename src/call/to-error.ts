@@ -248,7 +248,7 @@ function wantedBy({ work, preference: { mode, tags, maxLagMs } }: Operation): st
 /** Each endpoint with its role, the reason why calls avoid it, and its last failure. */
 export function describeEndpoints(
   client: CallClient,
-  endpoints: readonly HealthEndpoint[],
+  endpoints: readonly HealthEndpoint[] = [...client.endpoints.values()],
 ): string {
   let length = 0;
   return endpoints.map((endpoint) => {

@@ -52,7 +52,7 @@ export function needsDirectUrl(
 }
 
 export function noPrimary(client: SessionClient): HoldfastError {
-  const known = describeEndpoints(client, client.topology.members);
+  const known = describeEndpoints(client);
   const message =
     `db.listen() needs a primary that answers and is not isolated; known are ${known}`;
   const errors = [...client.endpoints.values()].flatMap((one) => lastErrorOf(one) ?? []);

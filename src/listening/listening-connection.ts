@@ -149,7 +149,7 @@ export class ListeningConnection {
     }
     // After a switchover the old primary may stay up, and a client that only listens has no write refused.
     if (report.refusesWrites === true) {
-      scope.keep(investigateRefusal(scope, this.endpoint, searchPrimary));
+      scope.keep(investigateRefusal(scope, this.endpoint));
     } else if (!runtime.background && endpoints.size > 1) scope.keep(searchPrimary(scope));
   }
 
