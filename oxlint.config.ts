@@ -5,6 +5,7 @@
 
 import type { OxlintConfig, OxlintOverride } from "oxlint";
 import { DRIVER_LAYERS, LAYERS, PURE } from "./scripts/layers.ts";
+import { AMBIENT, AMBIENT_PROPERTIES, AWAITS, SERVER_STATES } from "./scripts/restricted-names.ts";
 
 type ImportPattern = {
   group?: string[];
@@ -33,6 +34,10 @@ const NOTHING_OUTSIDE_SRC: ImportPattern = {
   group: ["**/adapters/**", "**/mod.ts", "!**/balance/mod.ts"],
   message: "The core imports nothing outside src/ (src/README.md, law 3).",
 };
+const NO_PROBE: ImportPattern = {
+  group: ["**/probes/{probe,comparisons}.ts"],
+  message: "Only the monitor starts probes: ask it by health/probes/requests.ts (src/README.md).",
+};
 /** One folder of `src/`: it imports what lies below it, and its rules import no more than rules. */
 function layer(name: string, index: number): OxlintOverride[] {
   const above = [...LAYERS.slice(index + 1), "entries"].map((other) => `**/../${other}/**`);
@@ -41,7 +46,7 @@ function layer(name: string, index: number): OxlintOverride[] {
     message:
       `src/${name}/ lies below that folder; declare a hook there, and let client/ fill it (src/README.md).`,
   };
-  const patterns = [NO_PACKAGE, NOTHING_OUTSIDE_SRC, order];
+  const patterns = [NO_PACKAGE, NOTHING_OUTSIDE_SRC, NO_PROBE, order];
   const own = {
     message: "Of the files of src/ itself a folder imports errors.ts only.",
   };
@@ -108,33 +113,6 @@ function driverLayer(name: string, index: number): OxlintOverride {
     message: "The driver imports no package.",
   });
 }
-
-const CLOCK = "Time is an argument, timers come from ports.Clock (src/README.md, laws 2 and 3).";
-const CHANCE = "Chance comes from ports.Random (src/README.md, law 2).";
-const RUNTIME = "Only adapters touch a runtime (src/README.md, law 3).";
-const AWAITS = "What lies under rules/ is pure: no promise, no timer (src/README.md, law 3).";
-
-const AMBIENT: readonly (readonly [string, string])[] = [
-  ["Date", CLOCK],
-  ["performance", CLOCK],
-  ["setTimeout", CLOCK],
-  ["setInterval", CLOCK],
-  ["setImmediate", CLOCK],
-  ["clearTimeout", CLOCK],
-  ["clearInterval", CLOCK],
-  ["crypto", CHANCE],
-  ["queueMicrotask", RUNTIME],
-  ["process", RUNTIME],
-  ["Buffer", RUNTIME],
-  ["Deno", RUNTIME],
-  ["Bun", RUNTIME],
-  ["globalThis", RUNTIME],
-  ["self", RUNTIME],
-  ["window", RUNTIME],
-  ["global", RUNTIME],
-  ["navigator", RUNTIME],
-  ["fetch", RUNTIME],
-];
 
 const config: OxlintConfig = {
   plugins: ["typescript", "import", "oxc", "unicorn", "vitest"],
@@ -207,12 +185,16 @@ const config: OxlintConfig = {
       files: ["./mod.ts", "src/**/*.ts"],
       rules: {
         "no-restricted-globals": forbidGlobals(...AMBIENT),
-        "no-restricted-properties": [
-          "error",
-          { object: "Math", property: "random", message: CHANCE },
-          { object: "AbortSignal", property: "timeout", message: CLOCK },
-        ],
+        "no-restricted-properties": ["error", ...AMBIENT_PROPERTIES],
       },
+    },
+    // Selection, waiting and the statistics know a server by its description.
+    {
+      files: [
+        "src/{routing,call/selection,call/unanswered,failover/waiting}/**/*.ts",
+        "src/{call/to-error,client/statistics}.ts",
+      ],
+      rules: { "no-restricted-properties": ["error", ...AMBIENT_PROPERTIES, ...SERVER_STATES] },
     },
     // Decisions are pure: no async function, no promise made (a port may name one as a type).
     {
@@ -220,6 +202,7 @@ const config: OxlintConfig = {
         "src/**/rules/**/*.ts",
         `src/{${PURE.join(",")}}/**/*.ts`,
         "src/routing/balance/**/*.ts",
+        "src/health/server-description.ts",
         "src/errors.ts",
       ],
       rules: {
@@ -232,7 +215,7 @@ const config: OxlintConfig = {
       },
     },
     ...LAYERS.flatMap(layer),
-    forbidImports(["src/*.ts"], NO_PACKAGE, NOTHING_OUTSIDE_SRC, {
+    forbidImports(["src/*.ts"], NO_PACKAGE, NOTHING_OUTSIDE_SRC, NO_PROBE, {
       group: ["./entries/**"],
       message: "entries/ lies above the public classes (src/README.md).",
     }),

@@ -56,6 +56,18 @@ const FAULTS: readonly Planted[] = [
     imports(`src/${layer}/e.ts`, "node:fs"),
     imports(`src/${layer}/rules/c.ts`, "../../holdfast.ts"),
   ]),
+  imports("src/call/probing.ts", "../health/probes/probe.ts"),
+  imports("src/health/probing.ts", "./probes/probe.ts"),
+  ...["routing", "call/selection", "failover/waiting"].flatMap((folder) =>
+    ["(one: { health: 1 }): 1 => one.health", "({ circuit }: { circuit: 1 }): 1 => circuit"].map((
+      read,
+      n,
+    ) => ({
+      rule: PROPERTIES,
+      file: `src/${folder}/state-${n}.ts`,
+      source: `export const read = ${read};\n`,
+    }))
+  ),
   imports("src/model/f.ts", "../client/settings.ts"),
   imports("src/health/rules/d.ts", "../recovery.ts"),
   imports("src/health/rules/sub.ts", "../probes/probe.ts"),
@@ -218,6 +230,12 @@ const FINE: readonly Planted[] = [
   allows("adapters/connectors/neon/fine.ts", "../../postgres/admin/lag.ts"),
   allows("adapters/connectors/remote/node.ts", "node:net"),
   allows("adapters/query-builders/fine.ts", "../postgres/types/put.ts"),
+  allows("src/call/asking.ts", "../health/probes/requests.ts"),
+  allows("src/health/probes/probing.ts", "./probe.ts"),
+  {
+    file: "src/routing/options.ts",
+    source: "export const read = (settings: { circuit: 1 }): 1 => settings.circuit;\n",
+  },
   allows("examples/fine.ts", "../mod.ts"),
   { file: "adapters/runtimes/clock.ts", source: "export const t: number = performance.now();\n" },
   {
@@ -238,8 +256,9 @@ describe("oxlint.config.ts", () => {
     diagnostics.filter(({ filename }) => filename.endsWith(file)).map(({ code }) => code);
 
   beforeAll(async () => {
-    cpSync(join(ROOT, "oxlint.config.ts"), join(folder, "oxlint.config.ts"));
-    cpSync(join(ROOT, "scripts/layers.ts"), join(folder, "scripts/layers.ts"));
+    for (const file of ["oxlint.config.ts", "scripts/layers.ts", "scripts/restricted-names.ts"]) {
+      cpSync(join(ROOT, file), join(folder, file));
+    }
     writeFileSync(
       join(folder, "tsconfig.json"),
       JSON.stringify({
