@@ -1,5 +1,6 @@
 /**
- * The whole path of a call: prepare → select a server → attempt → classify the outcome → retry or return.
+ * The whole path of a call: prepare → select → attempt → classify → report → decide, and again from "select" until there
+ * is a result or an error.
  *
  * @module
  */
@@ -35,7 +36,7 @@ export function query<R = Row>(
   isForCaller = false,
 ): Promise<Result<R>> {
   try {
-    return run<R>(scope.client, prepareOperation(scope, call), isForCaller); // classify
+    return run<R>(scope.client, prepareOperation(scope, call), isForCaller);
   } catch (error) {
     return Promise.reject(isForCaller ? withCallerStack(error) : error);
   }
@@ -91,7 +92,7 @@ async function run<R>(
 
 function succeed<R>(answer: Answer<R>, chosen: HealthEndpoint, operation: Operation): Result<R> {
   const { endpoint = chosen } = operation; // with a hedged read: the endpoint that answered
-  const result = toResult(endpoint, operation, answer); // judge
+  const result = toResult(endpoint, operation, answer); // classify
   reportSuccess(operation.scope.client, endpoint, operation); // report
   if (endpoint.member.confirmedAt === undefined) confirmByWrite(endpoint, operation);
   return result;
@@ -108,7 +109,7 @@ function retryOrThrow(thrown: unknown, operation: Operation): Promise<void> | un
     return undefined;
   }
   if (endedAtQuestion(endpoint, operation, thrown)) return undefined;
-  const failed = classifyAttempt(thrown, endpoint, operation); // judge
+  const failed = classifyAttempt(thrown, endpoint, operation); // classify
   attributeFailure(client, endpoint, operation, failed); // report
   const checked = refuseAfterCrashes(
     operation.scope,

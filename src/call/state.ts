@@ -92,7 +92,7 @@ export interface MissingFacts {
   readonly review?: (end: WaitEnd) => MissingFacts | Promise<void> | undefined;
 }
 
-/** Whether writes may go to the primary (`confirm-primary.ts`). */
+/** Whether writes may go to the primary (`selection/confirm-primary.ts`). */
 export interface Confirmation {
   /** Until then they may without a further look, as long as the topology is this one. */
   renewAt: number;
@@ -300,7 +300,7 @@ export interface Operation {
   ticket: AdmissionTicket | undefined;
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
-  /** Whether it has asked for roles itself (`check-role.ts`). */
+  /** Whether it has asked for roles itself (`selection/check-role.ts`). */
   hasAskedRoles?: boolean;
   /** The presumed primary, if the present attempt asks for its role in the same request. */
   checksRoleOf?: HealthEndpoint | undefined;

@@ -25,9 +25,9 @@ describe("src/README.md", () => {
 
   test("mentions each step of a query's path that call/query.ts announces", () => {
     const query = readFileSync(join(SRC, "call", "query.ts"), "utf8");
-    const [, path] = /(classify → [a-z →]+[a-z])/.exec(query) ?? [];
+    const [, path] = /(prepare → [a-z →]+[a-z])/.exec(query) ?? [];
     const steps = path?.split(" → ") ?? [];
-    expect(steps.length).toBe(8);
+    expect(steps.length).toBe(6);
     for (const step of steps) expect(map).toMatch(new RegExp(`^\\| ${step} `, "m"));
   });
 });
