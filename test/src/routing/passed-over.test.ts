@@ -106,11 +106,20 @@ test("without health checks, a read is the trial of a replica that balancing wou
   expect(await read(s)).toEqual(["b", 1]);
 });
 
-test("a read tries a replica again before one that is down", async () => {
+test("a read tries a suspect replica again before one that is down", async () => {
   const circuit = { cooldownMs: 1, maxCooldownMs: 1 };
-  const s = await watched({ ...OPTIONS, readPreference: "secondary", circuit });
+  const s = await watched({
+    ...OPTIONS,
+    readPreference: "secondary",
+    circuit,
+    probe: { rise: 10 },
+  });
   s.b.die();
   await untilHealth(s, "b", "down");
+  s.c.die();
+  await untilHealth(s, "c", "suspect");
+  s.c.revive();
+  await s.clock.runUntil(s.db.discover());
   await s.clock.advance(20);
   next(s.c, failure());
   expect(await read(s)).toEqual(["c", 2]);

@@ -55,6 +55,15 @@ describe("with a far store, a first call", () => {
     expect(a.connects + b.connects + c.connects).toBe(1);
   });
 
+  it("logs in to every replica meanwhile if it needs their lag", async () => {
+    const { stage: { b, c, clock }, db } = far();
+    const readPreference = { mode: "secondary", maxLagMs: 5_000 } as const;
+    const reading = db.query("select 1", [], { readPreference });
+    await clock.advance(80);
+    expect([b.open, c.open]).toEqual([1, 1]);
+    await clock.runUntil(reading);
+  });
+
   it("leaves that login if the store knows that its server is down", async () => {
     const { stage, memory } = far();
     stage.b.condition = "silent";

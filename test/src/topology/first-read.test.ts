@@ -22,3 +22,22 @@ test.each([[2, 9, 20], [2, 20, 9], [9, 2, 20], [20, 2, 9], [9, 20, 2], [20, 9, 2
     expect(a.statements).toEqual([]);
   },
 );
+
+test("it is sent as soon as the last endpoint has told its role", async () => {
+  const p = new Platform();
+  const [a, b] = [p.node("primary"), p.node("replica")];
+  b.latencyMs = 5;
+  const db = p.create(undeclared({ a, b }));
+  expect((await p.clock.runUntil(db.query("select 1"))).elapsedMs).toBeLessThan(30);
+});
+
+test.each([["replica", 470], ["readOnly", 30]] as const)(
+  "a silent endpoint with the role %s delays it by less than %i ms",
+  async (role, ms) => {
+    const p = new Platform();
+    const [a, b] = [p.node("primary"), p.node("replica")];
+    b.condition = "silent";
+    const db = p.create([{ id: "a", connector: a }, { id: "b", connector: b, role }]);
+    expect((await p.clock.runUntil(db.query("select 1"))).elapsedMs).toBeLessThan(ms);
+  },
+);

@@ -111,6 +111,16 @@ test.each([["proven", 0], ["unconfirmed", 300]])(
   },
 );
 
+test("discover() ends only when the primary was asked again after an outdated replica", async () => {
+  const { a, c, db, clock, roleOfC } = await started(busyPrimary, at(7_000));
+  await clock.advance(1_000);
+  expect(roleOfC()).toBe("outdated");
+  [a.latencyMs, c.latencyMs] = [20, 50];
+  const since = clock.now();
+  await clock.runUntil(db.discover());
+  expect(clock.now() - since).toBeGreaterThanOrEqual(70);
+});
+
 test("a replica with an unconfirmed timeline becomes outdated at a failover", async () => {
   const { told, discover, roleOfC } = await started(busyPrimary, lagging(300));
   told.primary = (now) => ({ ...busyPrimary(now), generation: 3 });

@@ -1,7 +1,11 @@
 /** Which calls without an answer are given up and run again, and which keep waiting. */
 
 import { describe, expect, test } from "vitest";
-import { rows, type ScriptedConnector } from "../../../../adapters/connectors/scripted/mod.ts";
+import {
+  changed,
+  rows,
+  type ScriptedConnector,
+} from "../../../../adapters/connectors/scripted/mod.ts";
 import type { Backend } from "../../../../src/ports/connector.ts";
 import { firstOf, READ } from "../../../support/stage/hedge.ts";
 import {
@@ -16,6 +20,7 @@ import {
   told,
 } from "../../../support/stage/mod.ts";
 import { INSERT, promote } from "../../../support/stage/waiting.ts";
+import { withReplacedPrimary } from "../role-stages.ts";
 
 const LONG = { timeoutMs: 15_000 };
 const NO_RETRY = {
@@ -173,6 +178,13 @@ describe("a read without a second copy on a silent replica", () => {
     expect((await s.clock.runUntil(s.db.query(READ, [], ONCE))).servedBy).toBe("c");
   });
 
+  test("stays if it may not be retried", async () => {
+    const s = stage({ ...REPLICAS, ...NO_RETRY });
+    await s.clock.runUntil(s.db.query(READ));
+    s.b.condition = "silent";
+    expect(await errorOf(s, s.db.query(READ, [], ONCE))).toMatchObject(AT_DEADLINE);
+  });
+
   test("stays if the other replica is suspect", async () => {
     const s = stage({ ...REPLICAS, probe: { fall: 50 }, circuit: { consecutiveFailures: 50 } });
     s.c.die();
@@ -182,6 +194,29 @@ describe("a read without a second copy on a silent replica", () => {
     expect(await errorOf(s, s.db.query(READ, [], ONCE))).toMatchObject(AT_DEADLINE);
     expect(told(s, "retry")).toEqual([]);
   });
+});
+
+test("a sent read stays on a silent replica if no other endpoint may get a second copy", async () => {
+  const s = await withReplacedPrimary();
+  s.a.condition = "silent";
+  await s.clock.runUntil(s.db.query(READ));
+  s.c.condition = "silent";
+  expect(await errorOf(s, s.db.query(READ, [], { timeoutMs: 950 }))).toMatchObject(AT_DEADLINE);
+  expect(told(s, "retry")).toEqual([]);
+});
+
+test("a write that waits for a connection to a silent primary leaves it unsent", async () => {
+  const s = stage({
+    pool: { max: 1, acquireTimeoutMs: 20_000 },
+    execution: { timeout: { connectionMs: 20_000 } },
+  });
+  await s.clock.runUntil(s.db.discover());
+  s.a.condition = "silent";
+  s.a.cut();
+  const write = s.db.query(INSERT);
+  await s.clock.advance(100);
+  promote(s);
+  expect((await s.clock.runUntil(write, 8_000)).servedBy).toBe("b");
 });
 
 describe("on a connection that its server reports as idle,", () => {
@@ -220,6 +255,17 @@ describe("on a connection that its server reports as idle,", () => {
     }, { readOnly: true, attempts: 2, ...LONG });
     expect(await errorOf(s, call)).toMatchObject({ code: "DEADLINE" });
     expect(runsOn(s.a)).toBe(1);
+  });
+
+  test("a transaction with exactlyOnce runs again if its COMMIT gets no answer", async () => {
+    const s = dropping();
+    s.a.answer = (text) =>
+      text === "commit" && runsOn(s.a, text) === 1
+        ? "silence"
+        : changed(text.includes("set seen_at") ? 0 : 1);
+    const call = s.db.transaction(async (tx) => void await tx.query(INSERT), { exactlyOnce: true });
+    await s.clock.runUntil(call, 3_000);
+    expect(runsOn(s.a, "commit")).toBe(2);
   });
 
   test("a write with exactlyOnce runs again", async () => {
