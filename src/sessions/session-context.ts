@@ -1,5 +1,11 @@
 /**
- * The current session, where its role and settings may be the wrong ones: in a listener, and on a pinned connection.
+ * Keeps a statement from running with the database role and settings of another session, which
+ * under row-level security would expose another tenant's rows.
+ *
+ * `withSession` stores the current session in the asynchronous context (`AsyncLocalStorage`). That
+ * is not enough in two places: an event listener inherits the context of unrelated code
+ * (`inSession`), and a transaction or reserved connection keeps the settings that it began with
+ * (`settingsGuard`).
  *
  * @module
  */
@@ -7,23 +13,30 @@
 import { UsageError } from "../errors.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../model/session-settings.ts";
 
-/** What decides the rights of a session's calls. */
+/** The options of a session that determine the privileges of its calls. */
 export interface SessionIdentity {
   readonly settings?: SessionSettings | undefined;
   readonly withoutTenant?: boolean;
 }
 
-/** A client's current session, for the folders below the public classes. */
+/**
+ * Access to a client's current session, for folders that may not import the class `Session`.
+ * `dispatch/current-session.ts` implements it.
+ */
 export interface SessionContext {
-  /** The session that `withSession` has made the current one, if there is one. */
+  /** The session of the enclosing `withSession`, if there is one. */
   get(): { readonly defaults: SessionIdentity } | undefined;
-  /** Runs `work` in another session, or in none, if either that or the current one has settings. */
+  /**
+   * Runs `work` with `session` as the current session; `undefined`: with none. The context stays
+   * unchanged if neither `session` nor the current session has a `SessionIdentity` option.
+   */
   runAs<T>(session: object | undefined, work: () => T): T;
 }
 
 /**
- * The listener, which then has the settings of `session`, or none. An event comes in the asynchronous context of whoever
- * opened the socket or started the timer, and a query of the listener would have that caller's.
+ * Wraps a listener so that its queries have the settings of `session`, or no settings if `session`
+ * is omitted. The runtime delivers an event in the asynchronous context of the code that opened the
+ * socket or started the timer, so an unwrapped listener would query with that code's settings.
  */
 export function inSession<Args extends unknown[], T>(
   client: { readonly currentSession?: SessionContext },
@@ -37,8 +50,11 @@ export function inSession<Args extends unknown[], T>(
 }
 
 /**
- * For a transaction or reservation that begins now, with `own`. The function returns the error for a statement that is made
- * in a later `withSession` with other settings, which it could not have.
+ * Creates the check for each statement of a transaction or reservation that begins now. The check
+ * returns an error if the statement is made inside a later `withSession` with different settings,
+ * because the connection would run the statement without them.
+ *
+ * @param own the settings of the transaction or reservation
  */
 export function settingsGuard(
   { currentSession }: { readonly currentSession?: SessionContext },

@@ -1,18 +1,23 @@
 /**
- * The lineage of a replica: which timeline its data has. A pure part of `topology.ts`.
+ * Decides whether a replica replicates from the current primary. A replica that does not gets the
+ * role `outdated`, and no reads.
  *
- * An old primary may have written rows that no other server has, and as a replica it serves them
- * (measured). The timeline shows it: such a server cannot follow onto a newer one.
+ * Each promotion starts a new timeline (PostgreSQL manual, "Timelines"); `epoch` is the timeline of
+ * the current primary. A former primary may have committed rows that no other server received.
+ * Restarted as a replica, it still returns those rows (measured), and it cannot switch to the new
+ * timeline. So a replica's timeline is the best evidence.
  *
- * PostgreSQL tells the timeline of a replica's stream only to roles with `pg_read_all_stats`. Others
- * get the control file's, which is minutes old, and WAL positions. So a replica also counts as
- * following while it keeps pace with the primary: asked in turn, each of the two is at or beyond the
- * position that the other has just reported. A server that has diverged stands still, and one that
- * follows another primary has that one's positions.
+ * But `pg_stat_wal_receiver` shows the timeline only to database roles with `pg_read_all_stats`.
+ * Other roles see the timeline in the control file (`replayedTimeline`), which can be minutes old.
+ * For them, WAL positions are compared. The replica, the primary and the replica again are probed,
+ * and the primary's position must lie between the replica's two. A diverged replica fails this test
+ * because its position does not advance, and a replica of another primary because it has that
+ * server's positions.
  *
- * A process that saw the failover waits for that proof. One that starts later presumes that a
- * replica follows, until the proof or evidence against it comes: for minutes after each failover
- * the control files of healthy replicas show the old timeline too.
+ * A client that saw the failover uses a replica only after such a proof. A client that starts later
+ * presumes that the replica follows the primary, until there is evidence for or against that.
+ * Otherwise new clients would refuse healthy replicas for minutes after each failover, while their
+ * control files show the old timeline.
  *
  * @module
  */
@@ -27,25 +32,34 @@ import type { RoleReport } from "../../model/role-report.ts";
 import { isSameServer } from "./members.ts";
 
 /**
- * The stream of a diverged replica starts and stops. One that still receives after this time is
- * right.
+ * How long an outdated replica must follow the primary before it gets reads again. One report is
+ * not enough, because the WAL receiver of a diverged replica starts and stops repeatedly.
  */
 const SURE_AFTER_MS = 1_000;
 
 /**
- * How long a change may take from the primary to a replica's disk before that speaks against the
- * replica (our choice: it takes 10 ms at most under load).
+ * The time that WAL is allowed for its way from the primary to a replica's disk (our choice: it
+ * takes at most 10 ms under load).
  */
 export const IN_TRANSIT_MS = 100;
 
-/** A replica whose last commit is newer than this is not stuck, only slow (our choice). */
+/**
+ * A replica whose last replayed commit is more recent than this counts as slow, not as stuck (our
+ * choice).
+ */
 const STUCK_AFTER_MS = 1_000;
 
-/** So much is not in transit to a replica that has had no commit for so long (our choice). */
+/**
+ * One report shows that a replica is stuck if the replica lags by more than `FAR_BYTES` of WAL, and
+ * its last replayed commit is older than `FAR_MS` (our choice).
+ */
 const FAR_BYTES = 2 ** 20;
 const FAR_MS = 10_000;
 
-/** The role of an endpoint that reports that it is a replica. */
+/**
+ * Applies the report of a server that is a replica. The returned member has the role `replica` or
+ * `outdated`.
+ */
 export function asReplica(
   topology: Topology,
   member: Member,
@@ -71,7 +85,8 @@ export function asReplica(
     const presumption = mayPresume ? { epoch: undefined, since: now } : undefined;
     return { ...updated, role: "replica", presumption };
   }
-  // The timeline is kept, because later reports may tell less.
+  // A proof is recorded by raising the member's timeline to the primary's, because later reports
+  // may still show the control file's old timeline.
   const timeline = updated.timeline && Math.max(updated.timeline, epoch);
   const proven: Member = { ...updated, role: "replica", timeline };
   if ((report.replayedTimeline ?? -1) >= epoch) return proven;
@@ -86,10 +101,10 @@ export function asReplica(
   if (report.receiving !== true) return updated;
   if (report.timeline !== undefined) {
     if (report.timeline < epoch) return updated;
-    // A replica that never was a primary has written nothing of its own.
+    // A server that was never seen as a primary has no writes of its own, so it need not wait.
     if (member.generation === undefined) return proven;
   }
-  // The first position has nothing to be compared with.
+  // The comparison needs two positions of the replica, and this report has the first.
   if (isUnproven(updated) && !isUnproven(member)) return { ...updated, rightSince: now };
   const follows = report.timeline !== undefined || followsByPosition(topology, member, report, now);
   if (follows === undefined) return { ...updated, rightSince: member.rightSince };
@@ -100,7 +115,10 @@ export function asReplica(
     : { ...updated, rightSince: followingSince };
 }
 
-/** Whether a replica that has served so far follows the primary; a presumption: nothing shows it yet. */
+/**
+ * Tests the presumption that a replica follows the primary. Returns `true` if the reports prove it,
+ * `false` if it must be given up, and otherwise the presumption to keep until the next report.
+ */
 function judgePresumed(
   topology: Topology,
   member: Member,
@@ -115,13 +133,15 @@ function judgePresumed(
   const hasRival = sourcesOf(topology).some((one) =>
     one.said?.report.followers !== 0 && isOtherServer(one, primary)
   );
+  // Nothing is presumed if a second primary may have replicas, or if this client saw the promotion.
   if (hasRival || primary.claim?.wasReplica === true) return false;
 
   const { position, forkedAt = -1, followers, reportedAt = NaN } = primary.said.report;
   const { receivedPosition = 0, replicatedAt = -Infinity, receiving } = report;
   const last = member.said?.report ?? report;
   const before = last.receivedPosition ?? 0;
-  // A primary that has not answered since the replica's last report may be dead.
+  // Missing replication counts against the replica only if the primary answered between the
+  // replica's two reports. Otherwise the primary may be down.
   const isBetween = primary.said.at >= (member.said?.at ?? -Infinity);
   const isCutOff = receiving === last.receiving && (receiving === false || followers === 0);
   if (isCutOff) return isBetween ? false : { epoch, since };
@@ -133,7 +153,9 @@ function judgePresumed(
 
   const behindSince = receivedPosition > before ? now : earlier?.behindSince ?? now;
   const quietMs = reportedAt - replicatedAt;
-  // A commit that this primary made after its report lies beyond the position in that report.
+  // Two signs of another timeline: the replica has no WAL from after the promotion, or it has a
+  // commit that is newer than the primary's report. Such a commit of this primary would lie beyond
+  // the reported position, and the replica is behind that position.
   const isElsewhere = receivedPosition <= forkedAt || quietMs < 0;
   const isStuck = (position - receivedPosition > FAR_BYTES && quietMs > FAR_MS) ||
     (now - behindSince >= IN_TRANSIT_MS && !(quietMs < STUCK_AFTER_MS));
@@ -145,13 +167,13 @@ function isPresumed({ presumption, said }: Member, epoch: number): boolean {
     (presumption.epoch ?? epoch) === epoch;
 }
 
-/** Whether a replica serves although nothing has shown yet that it follows the primary. */
+/** Whether a replica gets reads only because it is presumed to follow the primary. */
 export function isInDoubt(topology: Topology, member: Member): boolean {
   return member.role === "replica" && member.presumption !== undefined &&
     (member.timeline ?? Infinity) < generationOf(topology);
 }
 
-/** The primary of the epoch, unless its last probe stayed unanswered. */
+/** The primary of the current timeline, unless it did not answer its last probe. */
 export function livingPrimary({ members, epoch }: Topology): Member | undefined {
   return members.find(({ role, generation, absence }) =>
     role === "primary" && generation === epoch && absence === undefined
@@ -163,27 +185,31 @@ function isOtherServer(one: Member, primary: Member): boolean {
 }
 
 /**
- * The endpoints to probe after this one, because only their positions can show whom it follows:
- * all that claim to be the primary.
+ * The primaries to probe after a replica, so that their WAL positions can be compared with the
+ * replica's. Empty if the replica needs no comparison.
  */
 export function comparedWith(topology: Topology, member: Member): readonly Member[] {
   return isUnproven(member) || isInDoubt(topology, member) ? sourcesOf(topology) : [];
 }
 
+/** The reachable servers of this cluster that report a primary's WAL position. */
 function sourcesOf({ members }: Topology): readonly Member[] {
   return members.filter((one) =>
     one.said?.report.position !== undefined && one.absence === undefined && one.role !== "foreign"
   );
 }
 
-/** Whether an outdated replica receives changes, and tells their position but not their timeline. */
+/** Whether an outdated replica receives WAL, and reports its position but not its timeline. */
 function isUnproven({ role, said }: Member): boolean {
   const { receiving, timeline, receivedPosition } = said?.report ?? {};
   return role === "outdated" && receiving === true && timeline === undefined &&
     receivedPosition !== undefined;
 }
 
-/** Whether a replica keeps pace with the primary, and with no other; `undefined`: this report does not show it. */
+/**
+ * Whether a replica's WAL positions match those of the current primary, and of no other primary.
+ * `undefined`: the reports do not decide it yet.
+ */
 function followsByPosition(
   topology: Topology,
   member: Member,
@@ -194,7 +220,7 @@ function followsByPosition(
   const primary = sources.find(({ role, generation }) =>
     role === "primary" && generation === topology.epoch
   );
-  // What it showed before this one became the primary is about another.
+  // Evidence from before this server became the primary is about the former primary.
   if (primary === undefined || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
     return false;
   }
@@ -207,8 +233,8 @@ function followsByPosition(
 }
 
 /**
- * Whether a primary's position lies between the replica's last one and its new one. `undefined`: the
- * primary has not reported in between, or only just.
+ * Whether a primary's WAL position lies between the replica's previous position and its new one.
+ * `undefined`: the primary has not reported in between, or its WAL may still be in transit.
  */
 function keepsPace(
   { said: last }: Member,
@@ -223,20 +249,21 @@ function keepsPace(
   return receivedPosition >= position || (now - source.at < IN_TRANSIT_MS ? undefined : false);
 }
 
-/** Whether a replica's data is known to be of an older timeline. */
+/** Whether a replica has an older timeline than the primary, and is not presumed to follow it. */
 export function isBehind(member: Member, epoch: number): boolean {
   return (member.timeline ?? epoch) < epoch && !isPresumed(member, epoch);
 }
 
 /**
- * The newest timeline seen on a server: a receiver that was just restarted shows an older one than
- * before.
+ * The highest timeline that a server has reported. The last report alone is not enough, because a
+ * WAL receiver shows an older timeline just after its restart.
  */
 export function newestOf(
   { timeline }: Member,
   { role, timeline: told, generation, replayedTimeline, receivedPosition }: RoleReport,
 ): number | undefined {
-  // The replayed timeline may not be the newest. Alone it counts only where positions can correct it.
+  // The control file's timeline may be out of date. Without another timeline it is used only if the
+  // report has a WAL position, by which a healthy replica can prove that it follows the primary.
   const replayed = receivedPosition === undefined ? undefined : replayedTimeline;
   const newest = role === "primary" ? generation : told ?? replayed;
   if (newest === undefined) return timeline;

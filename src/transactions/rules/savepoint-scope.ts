@@ -1,35 +1,47 @@
 /**
- * Which savepoint a statement belongs to. Each savepoint's function gets a handle of its own, but it may also use an outer
- * one, and so may code that runs beside it.
+ * Decides which savepoint a statement belongs to.
+ *
+ * `ROLLBACK TO SAVEPOINT` undoes every statement since the savepoint, whichever code sent it
+ * (PostgreSQL manual). To notice that a rollback has undone the writes of unrelated code, holdfast
+ * must know which statements came from the savepoint's callback.
+ *
+ * A handle is the object that statements are called on: `tx` and `inner` in `tx.savepoint((inner)
+ * => …)`. The handle alone does not identify the savepoint, because both the callback and
+ * concurrent code outside it may use `tx`. So `../savepoints.ts` also tracks which callback is
+ * executing. Where it cannot, these rules guess.
  *
  * @module
  */
 
 /** The transaction itself, or one savepoint in it. */
 export interface Scope {
-  /** Who asked for the savepoint; `undefined`: this is the transaction. */
+  /** The origin of the `savepoint()` call; `undefined`: this scope is the transaction. */
   maker: Caller | undefined;
+  /** `waiting`: the callback has not started. `kept`: it has ended. `undone`: rolled back. */
   state: "waiting" | "running" | "kept" | "undone";
-  /** Whether its own handle was used. */
+  /** Whether any call was made on this scope's handle. */
   isHandleUsed: boolean;
 }
 
-/** Who asked for a statement or a savepoint. */
+/** The origin of a statement or of a `savepoint()` call. */
 export interface Caller {
-  /** The scope of the handle that was used. */
+  /** The scope whose handle the call was made on. */
   readonly handle: Scope;
-  /** The scope whose function made the call. */
+  /** The scope whose callback made the call. */
   readonly scope: Scope;
-  /** Nothing shows that it was that function, except that it was running. */
+  /** Whether `scope` was chosen only because its callback had started and not yet ended. */
   readonly isGuess: boolean;
 }
 
-/** The scope that a call counts for. A function that uses its own handle is not taken for the maker of unexplained calls. */
+/**
+ * The scope that a call belongs to. A guess is dropped if the guessed callback uses its own handle:
+ * a call on an outer handle then probably comes from other code.
+ */
 export function ownerOf({ handle, scope, isGuess }: Caller): Scope {
   return isGuess && scope.isHandleUsed ? handle : scope;
 }
 
-/** The scope of a call and those around it, from the inside. */
+/** The scope that a call belongs to and all enclosing scopes, innermost first. */
 export function ownersOf(caller: Caller | undefined): Scope[] {
   const owners: Scope[] = [];
   for (let next = caller; next !== undefined; next = ownerOf(next).maker) {
@@ -38,16 +50,22 @@ export function ownersOf(caller: Caller | undefined): Scope[] {
   return owners;
 }
 
-/** Whether a call's effect is meant to be gone, because a savepoint around it was rolled back. */
+/**
+ * Whether a call belongs to a savepoint that was rolled back, so that the application expects its
+ * writes to be undone.
+ */
 export function isUndone(caller: Caller): boolean {
   return ownersOf(caller).some(({ state }) => state === "undone");
 }
 
 /**
- * Who makes a call through a handle.
+ * Finds the origin of a call. Unless the executing callback is known and lies within the handle's
+ * scope, the guess is the newest running savepoint within that scope.
  *
- * @param resumed whose code is running, because its function has just begun or has just got an answer
- * @param running the savepoints whose functions run, the newest last
+ * @param given the scope whose handle the call was made on
+ * @param resumed the executing callback, if it is known: from the asynchronous context, or because
+ *   the callback has just started or just received a result
+ * @param running the savepoints whose callbacks have started and not ended, the newest last
  */
 export function callerOf(
   given: Scope,
@@ -63,7 +81,9 @@ export function callerOf(
   return { handle, scope: inner ?? handle, isGuess: true };
 }
 
-/** The handle of a savepoint that has ended stands for the scope around it. */
+/**
+ * The scope itself while its callback runs; afterwards the nearest enclosing scope that still runs.
+ */
 function nearestRunning(scope: Scope): Scope {
   let found = scope;
   while (found.state !== "running" && found.maker !== undefined) found = found.maker.scope;
