@@ -1,5 +1,6 @@
 /**
- * The files that are generated from the declarations. `npm run api` writes them, and `npm run check` compares them.
+ * The files that are generated from the declarations and from the list of entry points. `npm run
+ * api` writes them, and `npm run check` compares them.
  *
  * @module
  */
@@ -9,6 +10,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { ROOT } from "../step.ts";
 import { apiPage } from "./api-page.ts";
+import { withExports, withImports, withPaths } from "./entry-points.ts";
 import { optionsPage } from "./options-page.ts";
 import { optionModules } from "./options.ts";
 
@@ -26,6 +28,11 @@ function page(file: string, generated: string): [string, string] {
 /** Each generated file's path and formatted text. */
 function generate(): [string, string][] {
   return [
+    ...Object.entries({
+      "package.json": withExports(read("package.json")),
+      "deno.json": withImports(read("deno.json")),
+      "tsconfig.json": withPaths(read("tsconfig.json")),
+    }),
     ...Object.entries(optionModules()),
     page("docs/options.md", optionsPage()),
     page("docs/api.md", apiPage()),

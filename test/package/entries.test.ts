@@ -3,13 +3,9 @@
  * bring nothing of Node's; only who asks for `holdfast/postgres` gets TCP.
  */
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
-import { fileNameOf } from "../../scripts/bundle.ts";
 import { bundle, bundleOf, type EntrySize, measureEntries, table } from "../../scripts/sizes.ts";
-import { ROOT } from "../../scripts/step.ts";
 import { globalsOf } from "./globals.ts";
 
 /** What is left to be imported. Every other entry: nothing. */
@@ -89,49 +85,6 @@ describe("package entry points", () => {
     const { text } = await bundleOf("./neon");
     expect(text).toMatch(/import\("@neondatabase\/serverless"\)/);
     expect(text).not.toMatch(/from\s*"@neondatabase\/serverless"/);
-  });
-
-  test("npm exports, JSR exports, compiler paths and the import map agree", () => {
-    const read = (file: string) => JSON.parse(readFileSync(join(ROOT, file), "utf8")) as unknown;
-    const npm = read("package.json") as Record<
-      "exports" | "typesVersions",
-      Record<string, unknown>
-    >;
-    const jsr = read("deno.json") as Record<"exports" | "imports", Record<string, string>>;
-    const { compilerOptions: { paths } } = read("tsconfig.json") as {
-      readonly compilerOptions: { readonly paths: Record<string, readonly string[]> };
-    };
-    const { "./package.json": _, ...built } = npm.exports;
-    expect(built).toEqual(Object.fromEntries(
-      Object.entries(jsr.exports).map(([name, file]) => {
-        const out = file.replace(/^\.\/(.*)\.ts$/, "./dist/$1");
-        const esm = `./dist/bundled/${fileNameOf(name)}.js`;
-        // Bun runs the sources of a package that nobody has built: one installed from its Git address.
-        const unbuilt = { "types@>=5": file, bun: file };
-        // What can `require` an ES module gets the copy that `import` gets: Node, bundlers, wrangler.
-        const required = {
-          types: `${out}.d.cts`,
-          ...unbuilt,
-          "module-sync": esm,
-          module: esm,
-          workerd: esm,
-          default: `./dist/commonjs/${fileNameOf(name)}.cjs`,
-        };
-        return [name, { require: required, types: `${out}.d.ts`, ...unbuilt, default: esm }];
-      }),
-    ));
-    // For `moduleResolution: node10`, which does not read `exports`.
-    expect(npm.typesVersions).toEqual({
-      "*": Object.fromEntries(
-        Object.entries(jsr.exports).filter(([name]) => name !== ".").map((
-          [name, file],
-        ) => [name.slice(2), [file.replace(/^\.\/(.*)\.ts$/, "./dist/$1.d.ts")]]),
-      ),
-    });
-    const named = Object.entries(jsr.exports)
-      .map(([name, file]) => [name.replace(/^\./, "holdfast"), file] as const);
-    expect(jsr.imports).toEqual(Object.fromEntries(named));
-    expect(paths).toEqual(Object.fromEntries(named.map(([name, file]) => [name, [file]])));
   });
 });
 
