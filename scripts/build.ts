@@ -7,12 +7,14 @@ import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { bundleInto } from "./bundle.ts";
 import { writeCommonJsTypes } from "./commonjs-types.ts";
+import { removeUnreachableTypes } from "./declaration-files.ts";
 import { ROOT, run } from "./step.ts";
 
 /** Builds into a folder. Resolves to the compiler's or the bundler's errors, or to an empty string on success. */
 export async function buildInto(folder: string): Promise<string> {
   const result = await run("tsc", ["-p", "tsconfig.build.json", "--sourceMap", "--outDir", folder]);
   if (result.code !== 0) return `${result.stdout}${result.stderr}`.trim();
+  removeUnreachableTypes(folder);
   writeCommonJsTypes(folder);
   return await bundleInto(folder).then(() => "", String);
 }

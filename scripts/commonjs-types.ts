@@ -7,18 +7,16 @@
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
-import { entries } from "./api.ts";
+import { basename, dirname } from "node:path";
+import { declarationOf, entryDeclarations, importsFrom, SPECIFIER } from "./declaration-files.ts";
 
-/** An import or export, or an `import()` type, outside a comment. tsc writes each on one line. */
-const SPECIFIER = /^(?!\s*\/?\*).*?(?:\bfrom |\bimport\()"([^"]+)"/gm;
 /** Modules whose classes have a single declaration for both ESM and CommonJS. */
 const DECLARED_ONCE = /^(?:node:.*|pg|postgres)$/;
 const IGNORE = "// @ts-ignore: only types are taken from the ES module.\n";
 
 /** Writes the `.d.cts` files next to tsc's `.d.ts` files in `folder`. */
 export function writeCommonJsTypes(folder: string): void {
-  const files = Object.values(entries()).map((file) => declarationOf(folder, file));
+  const files = entryDeclarations(folder);
   const imports = importsFrom(files);
   const copied = new Set([...imports.keys()].filter((file) => leadsToPeer(file, imports)));
   const write = (file: string, text: string): void =>
@@ -41,24 +39,6 @@ export function writeCommonJsTypes(folder: string): void {
     });
     write(file, text);
   }
-}
-
-function declarationOf(folder: string, source: string): string {
-  return join(folder, source.replace(/\.ts$/, ".d.ts"));
-}
-
-/** Maps each declaration file reachable from `files` to the files and packages that it imports. */
-function importsFrom(files: readonly string[]): Map<string, string[]> {
-  const imports = new Map<string, string[]>();
-  const reached = new Set(files);
-  for (const file of reached) {
-    const named = [...readFileSync(file, "utf8").matchAll(SPECIFIER)].map(([, name = ""]) =>
-      name.startsWith(".") ? declarationOf(dirname(file), name) : name
-    );
-    imports.set(file, named);
-    for (const name of named) if (name.endsWith(".d.ts")) reached.add(name);
-  }
-  return imports;
 }
 
 function leadsToPeer(file: string, imports: ReadonlyMap<string, readonly string[]>): boolean {
