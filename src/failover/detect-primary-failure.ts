@@ -23,7 +23,7 @@ import { computeQuorum, countVoters } from "./rules/quorum.ts";
 import { FENCED } from "../model/server-view.ts";
 import { wait } from "../async/wait.ts";
 import { ServerSessions } from "./server-sessions.ts";
-import { isSilence, type ServerSession } from "./server-session.ts";
+import { isSilence } from "./server-session.ts";
 import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import { timelineOf } from "./primary-timeline.ts";
@@ -41,8 +41,7 @@ const POLL_MS = 10;
 const HURRY_MS = 300;
 const SLOW_POLL_MS = 100;
 /** Between two investigations that find no dead primary; doubles. */
-const AGAIN_MS = 500;
-const MAX_AGAIN_MS = 8_000;
+const PAUSES = { firstMs: 500, maxMs: 8_000 };
 
 /** Starts an investigation when a probe, a call or an idle connection fails at the primary. */
 export function watchFailover(client: FailoverClient): void {
@@ -77,11 +76,8 @@ function investigate(client: FailoverClient, endpoint: HealthEndpoint): void {
       failoverMemory.lastReportedReason = undefined;
     }
     const pauseMs = because === undefined
-      ? AGAIN_MS
-      : backoffMs(++failoverMemory.postponed, client.runtime.random(), {
-        firstMs: AGAIN_MS,
-        maxMs: MAX_AGAIN_MS,
-      });
+      ? PAUSES.firstMs
+      : backoffMs(++failoverMemory.postponed, client.runtime.random(), PAUSES);
     failoverMemory.nextInvestigationAt = client.runtime.clock.now() + pauseMs;
     reportOnce(client, endpoint.id, because);
   });
@@ -123,8 +119,9 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
     await sessions.queryAll();
     const because = whyNotReplaced(client, from);
     if (because !== undefined || client.runningFailover !== undefined) return false;
+    const state = sessions.state(epoch);
     // Another process has failed over already: a search finds the new primary.
-    if (newPrimaryIn(sessions.state(epoch)) !== undefined) {
+    if (newPrimaryIn(state) !== undefined) {
       await searchPrimary(client.scope);
       return false;
     }
@@ -134,7 +131,7 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
     deadSince = finding.is === "dead" ? deadSince ?? clock.now() : undefined;
     if (finding.is === "doubtful" || clock.now() - (deadSince ?? Infinity) >= failoverAfterMs) {
       // If the plan refuses its first step, no failover begins, and no call waits for one.
-      const first = nextFailoverStep(sessions.state(epoch));
+      const first = nextFailoverStep(state);
       if (first.do === "refuse") throw new Error(first.because);
       if (finding.is === "doubtful") throw new Error(finding.because);
       return true;
@@ -145,8 +142,7 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
 }
 
 function observe(sessions: ServerSessions, askedAt: number): Observations {
-  const { from } = sessions;
-  const others = sessions.all.filter(({ endpoint }) => endpoint !== from);
+  const others = sessions.all.filter(({ endpoint }) => endpoint !== sessions.from);
   const replicas = others.flatMap(({ endpoint, view }): ReplicaStream[] => {
     if (view === undefined || view.role === "primary") return [];
     // After an unfinished failover a replica may receive from that failover's candidate instead.
@@ -156,7 +152,7 @@ function observe(sessions: ServerSessions, askedAt: number): Observations {
   });
   const quorum = computeQuorum(sessions.state(0));
   return {
-    response: primaryResponse(sessions.of(from.id), from.answeredAt > askedAt),
+    response: primaryResponse(sessions, askedAt),
     replicas,
     answering: countVoters(quorum, quorum.replicas),
     needed: quorum.needed,
@@ -165,12 +161,11 @@ function observe(sessions: ServerSessions, askedAt: number): Observations {
 }
 
 /** How the primary met the last query. A busy server may take seconds for a new connection and still answer on open ones. */
-function primaryResponse(
-  session: ServerSession | undefined,
-  answersOthers: boolean,
-): Observations["response"] {
+function primaryResponse(sessions: ServerSessions, askedAt: number): Observations["response"] {
+  const session = sessions.of(sessions.from.id);
   if (session === undefined || session.view !== undefined) return "lives";
   const { failure } = session;
+  const answersOthers = sessions.from.answeredAt > askedAt;
   const silent = answersOthers ? "lives" : "silent";
   if (failure === undefined) return silent;
   if (failure.origin !== "network") return "lives";

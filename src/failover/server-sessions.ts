@@ -133,7 +133,7 @@ export class ServerSessions {
 }
 
 /** The endpoints that can take part in a failover. */
-export function failoverServers(client: FailoverClient): HealthEndpoint[] {
+function failoverServers(client: FailoverClient): HealthEndpoint[] {
   return [...client.endpoints.values()].filter(isFailoverServer);
 }
 

@@ -69,7 +69,7 @@ export async function changePrimary(
     const plan = clusterPlan(sessions, decide, { ...terms, isPlanned: lives });
     const report = await runFailover(client, plan);
     await wakeReplicas(sessions);
-    if (lives) await demote(client, from, to, report.generation ?? 0);
+    if (lives) await demote(sessions, to.id, report.generation ?? 0);
     return { ...report, isChoice };
   } catch (error) {
     emitFailed(client, from.id, to.id, messageOf(error));
@@ -93,22 +93,17 @@ function arePrimaries({ topology }: FailoverClient, ...both: HealthEndpoint[]): 
 }
 
 /** Calls the demote hook, or reports what a person has to do. Never rejects, as the switchover itself succeeded. */
-async function demote(
-  client: FailoverClient,
-  from: HealthEndpoint,
-  to: HealthEndpoint,
-  epoch: number,
-): Promise<void> {
+async function demote({ client, from }: ServerSessions, to: string, epoch: number): Promise<void> {
   const hook = client.settings.recovery.demote;
   let because =
     `endpoint "${from.id}" is a primary of an older timeline now and takes no writes: ` +
-    `stop it, pg_rewind it (its last checkpoint is its own), start it as a replica of "${to.id}"`;
+    `stop it, pg_rewind it (its last checkpoint is its own), start it as a replica of "${to}"`;
   if (hook !== undefined) {
     try {
       await callHook(
         boundOf(client, DEMOTE_TIMEOUT_MS),
         () => new Error(`it took more than ${DEMOTE_TIMEOUT_MS} ms`),
-        (signal) => hook(from.id, { to: to.id, epoch, signal }),
+        (signal) => hook(from.id, { to, epoch, signal }),
       );
       return;
     } catch (error) {
@@ -116,5 +111,5 @@ async function demote(
       because = `the demote hook failed (${message}); ${because}`;
     }
   }
-  emitFailover(client, from.id, to.id, { phase: "step", step: "demote", promoted: true, because });
+  emitFailover(client, from.id, to, { phase: "step", step: "demote", promoted: true, because });
 }

@@ -11,6 +11,7 @@ import {
   type AnsweringServer,
   countVoters,
   follows,
+  hasOldTimeline,
   isPrepared,
   newestTimeline,
   type Quorum,
@@ -72,9 +73,8 @@ function isAlone({ state, replicas, from }: Quorum): boolean {
  * A candidate is fenced: replicas that follow an unfenced replica are ordinary cascading replication. A candidate also has
  * the newest timeline: with an older one it is a former primary, and its followers do not know the new primary yet.
  */
-function isCandidate(quorum: Quorum, { isPromotable, view }: AnsweringServer): boolean {
-  const newest = Math.max(quorum.state.epoch, newestTimeline(quorum));
-  return isPromotable && view.upstream === FENCED && (view.timeline ?? newest) >= newest;
+function isCandidate(quorum: Quorum, one: AnsweringServer): boolean {
+  return one.isPromotable && one.view.upstream === FENCED && !hasOldTimeline(quorum, one);
 }
 
 function isDecided(quorum: Quorum, leader: AnsweringServer): boolean {

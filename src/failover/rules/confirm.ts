@@ -11,17 +11,15 @@ import {
   countVoters,
   type Quorum,
 } from "./quorum.ts";
-import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
+import { type FailoverStep, refuse } from "./state.ts";
 
 /**
  * The names of all standbys that answer. If those are too few, the earlier names count as well: commits then wait until one
  * of those servers is back, and none is lost.
  */
-export function confirmingStandbys(
-  state: FailoverState,
-  others: readonly AnsweringServer[],
-  candidate: AnsweringServer,
-): readonly string[] {
+export function confirmingStandbys(quorum: Quorum, candidate: AnsweringServer): readonly string[] {
+  const { state, replicas } = quorum;
+  const others = replicas.filter(({ id }) => id !== candidate.id);
   // A former primary with changes of its own never reaches the next timeline, and the next failover would need its answer
   // all the same. A standby that is only late is added when it streams (`reconcile-cluster.ts`).
   const current = others.filter(({ view }) => view.timeline === candidate.view.timeline);
@@ -42,13 +40,9 @@ export function requireStandby(
   quorum: Quorum,
   candidate: AnsweringServer,
 ): FailoverStep | undefined {
-  const { state, replicas } = quorum;
+  const { state } = quorum;
   if (state.synchronous === 0) return undefined;
-  const names = confirmingStandbys(
-    state,
-    replicas.filter(({ id }) => id !== candidate.id),
-    candidate,
-  );
+  const names = confirmingStandbys(quorum, candidate);
   if (!names.includes("*")) return undefined;
   const view = { ...candidate.view, synchronous: state.synchronous, synchronousNames: names };
   const then = computeQuorum({

@@ -10,7 +10,6 @@ import { type FailoverStep, refuse } from "./state.ts";
 
 /** The next step after the promotion; `undefined`: there is no new primary yet. */
 export function finishFailover(quorum: Quorum): FailoverStep | undefined {
-  const { state } = quorum;
   const primaries = quorum.others.filter(({ view }) => view.role === "primary");
   if (primaries.length > 1 && primaries.some(({ view }) => view.timeline === undefined)) {
     return refuseRivals(primaries);
@@ -18,10 +17,10 @@ export function finishFailover(quorum: Quorum): FailoverStep | undefined {
   const [primary, second] = newestPrimaries(primaries);
   const timeline = primary?.view.timeline ?? Infinity;
   // A primary with an older timeline than a replica is an old primary, whatever it reports.
-  const isOld = timeline <= state.epoch || timeline < newestTimeline(quorum);
+  const isOld = timeline <= quorum.state.epoch || timeline < newestTimeline(quorum);
   if (primary === undefined || isOld) return undefined;
   if (second !== undefined) return refuseRivals([primary, second]);
-  return repointReplicas(state, primary, quorum.all) ?? { do: "done", primary: primary.id };
+  return repointReplicas(quorum, primary) ?? { do: "done", primary: primary.id };
 }
 
 function refuseRivals(primaries: readonly AnsweringServer[]): FailoverStep {

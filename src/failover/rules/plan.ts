@@ -63,10 +63,7 @@ export function nextFailoverStep(state: FailoverState): FailoverStep {
 }
 
 /** Refuses while too few servers answer; `undefined`: among those that answer, one has every acknowledged commit. */
-export function requireQuorum(
-  quorum: Quorum,
-  decided: AnsweringServer | undefined,
-): FailoverStep | undefined {
+export function requireQuorum(quorum: Quorum, decided?: AnsweringServer): FailoverStep | undefined {
   const { state, replicas, voters, needed } = quorum;
   const answering = countVoters(quorum, replicas);
   if (answering < needed) {

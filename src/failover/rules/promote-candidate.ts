@@ -20,7 +20,7 @@ export function promoteCandidate(quorum: Quorum, candidate: AnsweringServer): Fa
   // A first list of standbys takes effect only when the checkpointer reads it, which a busy disk can delay for seconds
   // (`SyncRepUpdateSyncStandbysDefined`).
   return (synchronous === 0 ? absent : undefined) ??
-    synchronise(state, others, candidate) ??
+    synchronise(quorum, candidate) ??
     // Another coordinator may reach only the candidate: then the standbys streaming from it show that it is one.
     (needed < voters ? absent : undefined) ??
     (candidate.view.refusesWrites
@@ -42,14 +42,10 @@ function awaitStandbys(
     : undefined;
 }
 
-function synchronise(
-  state: FailoverState,
-  others: readonly AnsweringServer[],
-  candidate: AnsweringServer,
-): FailoverStep | undefined {
-  if (state.synchronous === 0) return undefined;
-  const names = confirmingStandbys(state, others, candidate);
-  return waitsFor(candidate, state.synchronous, names)
-    ? undefined
-    : { do: "synchronise", id: candidate.id, count: state.synchronous, names };
+function synchronise(quorum: Quorum, candidate: AnsweringServer): FailoverStep | undefined {
+  const count = quorum.state.synchronous;
+  if (count === 0) return undefined;
+  const names = confirmingStandbys(quorum, candidate);
+  if (waitsFor(candidate, count, names)) return undefined;
+  return { do: "synchronise", id: candidate.id, count, names };
 }

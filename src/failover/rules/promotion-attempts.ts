@@ -26,10 +26,12 @@ export const noPromotionAttempts: PromotionAttempts = { failed: 0, postponed: 0,
 
 /** A passing fault may fail one try; a fault that fails three is not passing. */
 export const MAX_TRIES = 3;
-/** After a failed try. A replica that replays what it has needs seconds. */
-const FAILED_PAUSES = { firstMs: 5_000, maxMs: Infinity, jitterRatio: 0.1 };
-/** Between two checks for a living replica, up to the longest pause of the recovery ladder. */
-const POSTPONED_PAUSES = { firstMs: 1_000, maxMs: 30_000 };
+const PAUSES = {
+  /** After a failed try. A replica that replays what it has needs seconds. */
+  failed: { firstMs: 5_000, maxMs: Infinity, jitterRatio: 0.1 },
+  /** Between two checks for a living replica, up to the longest pause of the recovery ladder. */
+  postponed: { firstMs: 1_000, maxMs: 30_000 },
+};
 
 /** `failed`: a replica was asked to promote in vain, or the choice is in doubt. `postponed`: there was none to ask. */
 export function endAttempt(
@@ -39,10 +41,6 @@ export function endAttempt(
   random: number,
 ): PromotionAttempts {
   const after = { ...before, [how]: before[how] + 1 };
-  const pauseMs = backoffMs(
-    after[how],
-    random,
-    how === "failed" ? FAILED_PAUSES : POSTPONED_PAUSES,
-  );
+  const pauseMs = backoffMs(after[how], random, PAUSES[how]);
   return { ...after, dueAt: after.failed < MAX_TRIES ? now + pauseMs : Infinity };
 }

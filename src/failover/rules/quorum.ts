@@ -39,16 +39,16 @@ const UNNAMED = "walreceiver";
 
 /** Computes the quorum. */
 export function computeQuorum(state: FailoverState): Quorum {
-  const answering = state.servers.filter(isAnswering).filter(({ view }) => !isForeign(state, view));
-  const others = answering.filter(({ id }) => id !== state.from);
+  const all = state.servers.filter(isAnswering).filter(({ view }) => !isForeign(state, view));
+  const others = all.filter(({ id }) => id !== state.from);
   const voterNames = votersByName(state, others);
   const voters = voterNames?.size ??
     state.servers.filter(({ id }) => id !== state.from).length;
   const k = state.synchronous;
   return {
     state,
-    from: answering.find(({ id }) => id === state.from),
-    all: answering,
+    from: all.find(({ id }) => id === state.from),
+    all,
     others,
     replicas: others.filter(isReplica),
     voterNames,
@@ -57,9 +57,14 @@ export function computeQuorum(state: FailoverState): Quorum {
   };
 }
 
-/** The newest timeline among the servers that answer; 0: none reports one. */
-export function newestTimeline({ all }: Quorum): number {
-  return Math.max(0, ...all.map(({ view }) => view.timeline ?? 0));
+/** The newest timeline that is known: the epoch, or that of a server that answers. */
+export function newestTimeline({ state, all }: Quorum): number {
+  return Math.max(state.epoch, ...all.map(({ view }) => view.timeline ?? 0));
+}
+
+/** Whether the server reports a timeline, and a newer one is known. */
+export function hasOldTimeline(quorum: Quorum, { view }: AnsweringServer): boolean {
+  return (view.timeline ?? Infinity) < newestTimeline(quorum);
 }
 
 /** The primaries among these servers that have the newest timeline of them. */
@@ -71,10 +76,8 @@ export function newestPrimaries(servers: readonly AnsweringServer[]): readonly A
 
 /** The old primary, if it still answers as a primary and no server has a newer timeline. */
 export function livingPrimary(quorum: Quorum): AnsweringServer | undefined {
-  const { from, state } = quorum;
-  if (from === undefined || isReplica(from)) return undefined;
-  const newest = Math.max(state.epoch, newestTimeline(quorum));
-  return (from.view.timeline ?? newest) >= newest ? from : undefined;
+  const { from } = quorum;
+  return from === undefined || isReplica(from) || hasOldTimeline(quorum, from) ? undefined : from;
 }
 
 /** How many of these servers may confirm a commit. */

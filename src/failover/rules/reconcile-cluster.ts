@@ -12,7 +12,7 @@
 import { committedCandidate } from "./commit-point.ts";
 import { lockServers } from "./locks.ts";
 import { nextFailoverStep } from "./plan.ts";
-import { isEstablished, repointReplicas } from "./repoint-replicas.ts";
+import { hasFollowers, isEstablished, repointReplicas } from "./repoint-replicas.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
 import { hasCaughtUp } from "./synchronous-evidence.ts";
 import { refuseBesideStray } from "./restored-primary.ts";
@@ -23,6 +23,7 @@ import {
   isReplica,
   newestPrimaries,
   newestTimeline,
+  type Quorum,
   streamsFrom,
   waitsFor,
 } from "./quorum.ts";
@@ -35,26 +36,22 @@ export function nextReconciliationStep(state: FailoverState): FailoverStep {
   if (stray !== undefined) return stray;
   const [primary, second] = newestPrimaries(all);
   const timeline = primary?.view.timeline ?? state.epoch;
-  const isOld = timeline < Math.max(state.epoch, newestTimeline(quorum));
+  const isOld = timeline < newestTimeline(quorum);
   // Beside a running primary, a newer timeline that no replica follows is no failover to complete.
   const isCopy = primary && primary !== from && from?.view.role === "primary" &&
-    !all.some((one) => follows(one, primary));
+    !hasFollowers(primary, all);
   if (primary === undefined || second !== undefined || isOld || isCopy) {
     return refuse("the primary is unknown");
   }
   const under: FailoverState = { ...state, from: primary.id, epoch: timeline };
   // A failover past its commit point has to be completed, and its coordinator may be gone.
   if (committedCandidate(computeQuorum(under)) !== undefined) return nextFailoverStep(under);
-  const replicas = all.filter(isReplica);
-  return repointReplicas(state, primary, all) ?? synchronise(state, primary, replicas) ??
+  return repointReplicas(quorum, primary) ?? synchronise(quorum, primary) ??
     { do: "done", primary: primary.id };
 }
 
-function synchronise(
-  state: FailoverState,
-  primary: AnsweringServer,
-  replicas: readonly AnsweringServer[],
-): FailoverStep | undefined {
+function synchronise({ state, all }: Quorum, primary: AnsweringServer): FailoverStep | undefined {
+  const replicas = all.filter(isReplica);
   const { synchronous: count, known } = state;
   const { synchronous: inForce, synchronousNames: before } = primary.view;
   if (count === 0) return undefined;

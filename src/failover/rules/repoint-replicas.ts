@@ -20,15 +20,15 @@ import {
 } from "./quorum.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
 
-/** The next step; `undefined`: all replicas follow that may be moved. `all`: the servers that answer. */
+/** The next step; `undefined`: all replicas follow that may be moved. */
 export function repointReplicas(
-  state: FailoverState,
+  quorum: Quorum,
   primary: AnsweringServer,
-  all: readonly AnsweringServer[],
 ): FailoverStep | undefined {
+  const { state, all } = quorum;
   const astray = all.filter((one) => isReplica(one) && !follows(one, primary));
   const established = isEstablished(state, primary, all);
-  const movable = astray.filter((one) => mayMove(state, one, all, established))
+  const movable = astray.filter((one) => mayMove(quorum, one, established))
     .sort((a, b) => Number(hasFollowers(b, all)) - Number(hasFollowers(a, all)));
   const refusing = primary.view.refusesWrites ? [primary] : [];
   const locks = lockServers([...movable, ...refusing]);
@@ -44,16 +44,11 @@ export function repointReplicas(
     : undefined;
 }
 
-function hasFollowers(one: AnsweringServer, all: readonly AnsweringServer[]): boolean {
+export function hasFollowers(one: AnsweringServer, all: readonly AnsweringServer[]): boolean {
   return all.some((other) => follows(other, one));
 }
 
-function mayMove(
-  state: FailoverState,
-  one: AnsweringServer,
-  all: readonly AnsweringServer[],
-  established: boolean,
-): boolean {
+function mayMove({ state, all }: Quorum, one: AnsweringServer, established: boolean): boolean {
   if (one.view.upstream === FENCED) {
     // It may be under promotion, with the help of standbys that do not answer this process.
     return established || !isPrepared(one) || silentStandbys(state, one).length === 0;
@@ -82,9 +77,9 @@ export function isEstablished(
 
 /** Aborts a failover before its commit point: fenced replicas follow the old primary again, which takes writes again. */
 export function abortFailover(
-  { state, all }: Quorum,
+  quorum: Quorum,
   from: AnsweringServer,
   because: string,
 ): FailoverStep {
-  return repointReplicas(state, from, all) ?? refuse(because);
+  return repointReplicas(quorum, from) ?? refuse(because);
 }

@@ -50,7 +50,7 @@ function whatForbids(
   heir: AnsweringServer,
 ): string | undefined {
   const { isWaitOver } = quorum.state;
-  const refusal = requireQuorum(quorum, undefined);
+  const refusal = requireQuorum(quorum);
   if (refusal?.do === "refuse") return refusal.because;
   if (!heir.isPromotable) return `${heir.id} may not become the primary`;
   if (heir.view.timeline !== from.view.timeline) return `${heir.id} is on another timeline`;
