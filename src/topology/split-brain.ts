@@ -26,18 +26,16 @@ const SILENT_AFTER = 2;
  */
 export function isRepeatedPrimaryClaim(
   { endpoints, runtime, settings }: TopologyClient,
-  endpoint: TopologyEndpoint,
+  { member }: TopologyEndpoint,
   report: RoleReport,
 ): boolean {
-  const { member } = endpoint;
   if (report.role !== "primary" || member.role !== "outdated") return false;
   if (report.generation !== undefined || member.generation !== undefined) return false;
   const heardSince = runtime.clock.now() - SILENT_AFTER * settings.probe.intervalMs;
-  return [...endpoints.values()].some((one) => {
-    return one !== endpoint && one.member.role === "primary" &&
-      one.member.endpoint.access === "readWrite" &&
-      !one.member.draining && one.health.state === "alive" && answeredAt(one) > heardSince;
-  });
+  return [...endpoints.values()].some((one) =>
+    one.member.role === "primary" && one.member.endpoint.access === "readWrite" &&
+    !one.member.draining && one.health.state === "alive" && answeredAt(one) > heardSince
+  );
 }
 
 /** When this process had the endpoint's last answer, to a statement or to a probe. */

@@ -74,6 +74,11 @@ export function updateMember(
   });
 }
 
+/** Puts the member in the place of the one with its id. */
+export function replaceMember(topology: Topology, next: Member): Topology {
+  return updateMember(topology, next.endpoint.id, () => next);
+}
+
 /** Maps all members. Returns the same topology if each of them stays the same. */
 export function withMembers(topology: Topology, change: (member: Member) => Member): Topology {
   const members = topology.members.map(change);

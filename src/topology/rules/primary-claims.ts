@@ -23,8 +23,8 @@ import {
   findMember,
   isSame,
   isSameServer,
+  replaceMember,
   runningPrimaries,
-  updateMember,
   withMembers,
 } from "./members.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
@@ -63,22 +63,20 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (leader === undefined && isOlderGenerationRight(topology, member, now)) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
-    const { id } = member.endpoint;
+    const isOlder = isOlderClaim(topology, member, leader);
     // While a claim waited, another server of that generation or a newer one may have got the role.
-    const isLate = isOlderClaim(topology, member, leader) ||
+    const isLate = isOlder ||
       (leader?.role === "primary" && isCurrent(topology, member.claim?.generation) &&
         !isSameServer(member.said?.report, leader.said?.report));
     if ((member.role === "replica" || member.role === "unknown") && isLate) {
-      return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
+      return replaceMember(topology, { ...member, role: "outdated" });
     }
-    if (isOlderClaim(topology, member, leader)) continue;
+    if (isOlder) continue;
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const contest = contestOf(topology, member, leader);
     if (unanswered(contest).length > 0) continue;
     if (isAccepted(contest)) return startEpoch(topology, { ...member, role: "primary" });
-    if (member.role !== "outdated") {
-      return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
-    }
+    if (member.role !== "outdated") return replaceMember(topology, { ...member, role: "outdated" });
   }
   return topology;
 }
@@ -109,7 +107,7 @@ function isOlderGenerationRight(topology: Topology, member: Member, now: number)
   }
   // Only its present report counts: the server may be gone, and its replicas with it.
   if (said.at !== now || said.report.followers === undefined) return false;
-  if (topology.generations !== true || generation >= topology.epoch) return false;
+  if (generation >= generationOf(topology)) return false;
   const others = topology.members.filter((m) => m !== member && m.role !== "foreign");
   const words = others.map((m) => m.said?.report);
   if (words.some((word) => (word?.timeline ?? word?.generation ?? 0) > generation)) return false;

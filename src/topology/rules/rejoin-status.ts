@@ -61,9 +61,10 @@ export function nextRejoinStatus(
 
 function statusOf(
   before: RejoinStatus | undefined,
-  { topology, member, report }: ReportContext,
+  hearing: ReportContext,
   now: number,
 ): Omit<RejoinStatus, "since"> {
+  const { topology, member, report } = hearing;
   const { epoch } = topology;
   if (member.role === "foreign") {
     return {
@@ -102,7 +103,7 @@ function statusOf(
   }
   const because = explainDiverged(timeline, epoch);
   const isLate = before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS;
-  if (before?.because === because || (isLate && hasDiverged(topology, member, report, now))) {
+  if (before?.because === because || (isLate && hasDiverged(hearing, now))) {
     return { state: "diverged", because };
   }
   const advice = receivedPosition === undefined
@@ -115,18 +116,14 @@ function statusOf(
 }
 
 /** Whether the positions, as far as they are told, show more than a replica that is late. */
-function hasDiverged(
-  topology: Topology,
-  { stillSince = Infinity }: Member,
-  { timeline, receivedPosition, replayedPosition = 0 }: RoleReport,
-  now: number,
-): boolean {
+function hasDiverged({ topology, member, report }: ReportContext, now: number): boolean {
+  const { timeline, receivedPosition, replayedPosition = 0 } = report;
   if (receivedPosition === undefined) return true;
   const primary = livingPrimary(topology)?.said?.report;
   const reached = Math.max(receivedPosition, replayedPosition);
   if (primary === undefined || reached <= (primary.forkedAt ?? -1)) return false;
   return timeline !== undefined ||
-    (reached !== primary.position && now - stillSince >= DIVERGED_AFTER_MS);
+    (reached !== primary.position && now - (member.stillSince ?? Infinity) >= DIVERGED_AFTER_MS);
 }
 
 /**
@@ -158,7 +155,7 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const leader = primaryOf(topology);
   const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
   const lead = generations === true ? (generation ?? epoch) - epoch : 0;
-  if (lead > 0) return explainUnproven(topology, member, leader, other);
+  if (lead > 0) return explainUnproven(topology, member, other);
   const claim = lead < 0
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
@@ -189,12 +186,8 @@ export function explainDispute(ids: readonly string[]): string {
 }
 
 /** The words for a claim with a newer timeline and no other evidence. */
-function explainUnproven(
-  topology: Topology,
-  member: Member,
-  leader: Member | undefined,
-  other: string,
-): string {
+function explainUnproven(topology: Topology, member: Member, other: string): string {
+  const leader = primaryOf(topology);
   const missing = missingTransactions(contestOf(topology, member, leader));
   const lacks = missing > 0 ? `It lacks ${transactions(missing)} of ${other}, and no` : "No";
   // One host of an endpoint cannot be removed.

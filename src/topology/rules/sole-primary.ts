@@ -34,7 +34,7 @@ export function mayCutOver({ failover, onHistoryChange }: PrimaryPolicy): boolea
 }
 
 /** An address that moves may lead to the old server and the new one in turn (our choice). */
-export const SETTLE_MS = 2_000;
+const SETTLE_MS = 2_000;
 /**
  * While the platform can still promote a replica that has more: Patroni does after its `ttl` and
  * `loop_wait`, 30 and 10 s.

@@ -6,6 +6,7 @@
 
 import type { Role } from "../../model/endpoint.ts";
 import type { Member, Topology } from "../../model/topology.ts";
+import type { RoleReport } from "../../model/role-report.ts";
 
 /** Whether an endpoint is known to belong to another database than the rest. */
 export function isForeign(
@@ -19,12 +20,8 @@ export function isForeign(
  * Records which database an endpoint belongs to, and marks those of another one than the rest as
  * `foreign`.
  */
-export function withSystem(
-  topology: Topology,
-  id: string,
-  told: string | undefined,
-  role: Role,
-): Topology {
+export function withSystem(topology: Topology, id: string, report: RoleReport): Topology {
+  const { system: told, role } = report;
   if (told === undefined) return topology;
   const noted = topology.members.map((m): Member => {
     if (m.endpoint.id !== id || m.system === told) return m;

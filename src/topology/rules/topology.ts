@@ -40,7 +40,12 @@
  */
 
 import type { Role } from "../../model/endpoint.ts";
-import type { Member, PrimaryClaim, Topology } from "../../model/topology.ts";
+import {
+  generationOf,
+  type Member,
+  type PrimaryClaim,
+  type Topology,
+} from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
 import { decideRunning } from "./running-primaries.ts";
@@ -58,6 +63,7 @@ import {
   findMember,
   isAlike,
   isSameServer,
+  replaceMember,
   updateMember,
   withMembers,
 } from "./members.ts";
@@ -143,10 +149,7 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
   switch (event.type) {
     case "reported": {
       const { id, report } = event;
-      return decideClaims(
-        applyReport(withSystem(topology, id, report.system, report.role), id, report, now),
-        now,
-      );
+      return decideClaims(applyReport(withSystem(topology, id, report), id, report, now), now);
     }
     case "missed":
       return decideClaims(
@@ -178,18 +181,19 @@ function applyReport(topology: Topology, id: string, report: RoleReport, now: nu
   if (before === undefined) return topology;
   const reported = withReport(before, report, now);
   const member: Member = { ...before, trend: reported.trend };
-  const isOther = isForeign(topology, member);
-  if (report.role === "replica" && !isOther) {
-    return updateMember(topology, id, () => applyReplicaReport(topology, member, report, now));
+  if (isForeign(topology, member)) {
+    return replaceMember(topology, { ...reported, appointed: undefined });
   }
-  if (isOther) return updateMember(topology, id, () => ({ ...reported, appointed: undefined }));
+  if (report.role === "replica") {
+    return replaceMember(topology, applyReplicaReport(topology, member, report, now));
+  }
   const updated: Member = member.role === "foreign" ? { ...reported, role: "unknown" } : reported;
   if (isFurtherAddress(topology, member, report)) {
-    return updateMember(topology, id, () => asFurtherAddress(topology, updated, report));
+    return replaceMember(topology, asFurtherAddress(topology, updated, report));
   }
   // Its claim is decided when the other endpoints have said which database is meant.
   if (!mayTakeWrites(topology, updated)) {
-    return updateMember(topology, id, () => ({ ...updated, role: "replica" }));
+    return replaceMember(topology, { ...updated, role: "replica" });
   }
   return applyClaim(topology, member, { ...updated, appointed: undefined });
 }
@@ -223,7 +227,6 @@ function applyReplicaReport(
 
 /** Applies an endpoint's claim to be the primary; `updated` is `member` with the report in it. */
 function applyClaim(topology: Topology, member: Member, updated: Member): Topology {
-  const { id } = member.endpoint;
   const report = updated.said?.report;
   const generation = report?.generation;
   const accepted: Member = { ...updated, role: "primary" };
@@ -238,16 +241,14 @@ function applyClaim(topology: Topology, member: Member, updated: Member): Topolo
   ) {
     const isBarred = rival !== undefined && keepsPrimary(rival, member, generation) &&
       !isSameServer(rival.said?.report, report);
-    if (isBarred) return updateMember(topology, id, () => outdated);
+    if (isBarred) return replaceMember(topology, outdated);
     return makePrimary(topology, accepted, (m) => areRivals(m, member));
   }
-  if (topology.generations === true && generation < topology.epoch) {
-    return updateMember(topology, id, () => outdated);
-  }
+  if (generation < generationOf(topology)) return replaceMember(topology, outdated);
   // The present primary was promoted again, or an operator had appointed it.
   const isKnown = member.role === "primary" &&
     (member.appointed === true || isCurrent(topology, member.generation));
-  return isKnown ? startEpoch(topology, accepted) : updateMember(topology, id, () => updated);
+  return isKnown ? startEpoch(topology, accepted) : replaceMember(topology, updated);
 }
 
 function claimOf(
@@ -305,7 +306,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
 function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topology {
   const member = findMember(topology, id);
   if (member === undefined || member.confirmedAt !== undefined) return topology;
-  if (role !== "primary") return updateMember(topology, id, (m) => ({ ...m, role }));
+  if (role !== "primary") return replaceMember(topology, { ...member, role });
   const rivals = topology.members.filter((m) => m.role === "primary" && areRivals(m, member));
   if (rivals.some((rival) => rival.confirmedAt !== undefined)) return topology;
   return withMembers(topology, (m) => {
