@@ -176,9 +176,7 @@ export function stepCircuit(
         ? at({ ...circuit, until: now }, now)
         : circuit;
     case "down":
-      return circuit.phase === "closed"
-        ? opened(circuit, now + pauseMs(1, event.random, options))
-        : circuit;
+      return circuit.phase === "closed" ? opened(circuit, event.random, now, options) : circuit;
     case "recovered":
       return circuit.phase === "open" || circuit.phase === "halfOpen"
         ? { phase: "closed", failures: 0, round: round + 1 }
@@ -198,9 +196,9 @@ export function stepCircuit(
 
 function openUntil(circuit: Circuit, until: number): Circuit {
   if (circuit.phase === "isolated") return circuit;
-  if (circuit.phase === "closed") return opened(circuit, until, true);
   if (circuit.phase === "open") return circuit.until < until ? { ...circuit, until } : circuit;
-  const { round, openings } = circuit;
+  const openings = circuit.phase === "closed" ? 1 : circuit.openings;
+  const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
   return { phase: "open", until, openings, isTold: true, round };
 }
 
@@ -215,13 +213,16 @@ function applyToClosed(
   if (event.type === "neutral") return circuit;
   const failures = failuresAfter(circuit, event);
   if (event.type !== "success" && mustOpen(failures, event, options)) {
-    return opened(circuit, now + pauseMs(1, event.random, options));
+    return opened(circuit, event.random, now, options);
   }
   return failures === circuit.failures ? circuit : { ...circuit, failures };
 }
 
-function opened({ round }: ClosedCircuit, until: number, isTold = false): OpenCircuit {
-  return { phase: "open", until, openings: 1, isTold, round: round + 1 };
+/** Opens it for what this process has seen. After a failed trial the pause doubles. */
+function opened(circuit: Circuit, random: number, now: number, options: CircuitOptions): Circuit {
+  const openings = circuit.phase === "halfOpen" ? circuit.openings + 1 : 1;
+  const until = now + pauseMs(openings, random, options);
+  return { phase: "open", until, openings, isTold: false, round: circuit.round + 1 };
 }
 
 /** The number of failures in a row after a result. */
@@ -241,9 +242,7 @@ function applyToTrial(
   // A circuit that opened because of slow answers stays open while they are slow.
   const stillSlow = event.type === "slow" && options.slowCallRatio !== undefined;
   if (event.type === "failure" || event.type === "broken" || stillSlow) {
-    const openings = circuit.openings + 1;
-    const until = now + pauseMs(openings, event.random, options);
-    return { phase: "open", until, openings, isTold: false, round: circuit.round + 1 };
+    return opened(circuit, event.random, now, options);
   }
   const successes = circuit.successes + 1;
   if (successes < options.successesToClose) return { ...circuit, trials, successes };

@@ -111,8 +111,11 @@ export type LimitEvent =
     readonly calls: number;
     /** The most simultaneous calls in the window. */
     readonly peakInUse: number;
-    /** How many there would have been with enough connections. @default {`peakInUse`} */
-    readonly wanted?: number;
+    /**
+     * How many there would have been with enough connections. If deadlines cut so many calls that the pool never fills
+     * up, the limit is in use all the same.
+     */
+    readonly wanted: number;
   }
   /** The server reported that it is full (SQLSTATE 53300, 53200 …), or a call ran out of time. */
   | {
@@ -171,7 +174,7 @@ function afterWindow(limit: Limit, event: WindowEvent, options: LimitOptions): L
   const value = within(limit.value, options);
   if (limit.refused) return { value, refused: false };
   // A limit that is not used is not why answers are slow.
-  const isUsed = wantedOf(event) >= USED_RATIO * Math.floor(value);
+  const isUsed = event.wanted >= USED_RATIO * Math.floor(value);
   const { tolerance } = options;
   if (isUsed && tolerance !== undefined) {
     // Busy and no answer at all: it may hang. Nothing is known, so nothing changes.
@@ -231,14 +234,7 @@ function roomShare(value: number, event: WindowEvent, tolerance: number | undefi
 }
 
 function isInDemand(value: number, event: WindowEvent): boolean {
-  return event.calls >= ENOUGH_CALLS && wantedOf(event) >= DEMAND_RATIO * Math.floor(value);
-}
-
-/**
- * If deadlines cut so many calls that the pool never fills up, the limit is in use all the same.
- */
-function wantedOf({ peakInUse, wanted = peakInUse }: WindowEvent): number {
-  return wanted;
+  return event.calls >= ENOUGH_CALLS && event.wanted >= DEMAND_RATIO * Math.floor(value);
 }
 
 function floorOf({ min, max }: LimitOptions): number {

@@ -194,7 +194,7 @@ function aged(standing: OutlierRecord, now: number): OutlierRecord {
   if (suspectAt !== undefined) {
     return now - suspectAt > CONFIRM_WITHIN_MS ? { ejections, wellSince } : standing;
   }
-  const spans = ejections === 0 ? 0 : Math.floor((now - wellSince) / FORGET_AFTER_MS);
+  const spans = Math.floor((now - wellSince) / FORGET_AFTER_MS);
   if (spans < 1) return standing;
   return {
     ejections: Math.max(0, ejections - spans),

@@ -15,7 +15,7 @@ const ten: LimitOptions = { min: 0, max: 10, tolerance: 2 };
 const refused: LimitEvent = { type: "refused" };
 
 function window(slowness: number, peakInUse: number, calls = 100): LimitEvent {
-  return { type: "window", slowness, calls, peakInUse };
+  return { type: "window", slowness, calls, peakInUse, wanted: peakInUse };
 }
 
 function after(deadline: Limit, events: readonly LimitEvent[], options = ten): Limit {
@@ -37,14 +37,13 @@ const anyEvent: fc.Arbitrary<LimitEvent> = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.record({
-      type: fc.constant("window"),
       slowness: fc.oneof(
         fc.double({ min: 0, max: 3, noNaN: true }),
         fc.constantFrom(0, 1, 50, 1e9),
       ),
       calls: fc.oneof(fc.nat(8), fc.nat(10_000)),
       peakInUse: fc.nat(600),
-    }),
+    }).map(({ slowness, peakInUse, calls }) => window(slowness, peakInUse, calls)),
   },
 );
 const anyHistory = fc.array(anyEvent, { maxLength: 80 });

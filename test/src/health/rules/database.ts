@@ -108,7 +108,7 @@ export function play(
     stage.jobs = stage.jobs.filter(({ left }) => left > 0);
     if (now + STEP_MS < window.endsAt) continue;
     const { calls, peakInUse } = window;
-    tell({ type: "window", slowness: slowness(pace, now), calls, peakInUse });
+    tell({ type: "window", slowness: slowness(pace, now), calls, peakInUse, wanted: peakInUse });
     limits.push(allowed(stage.limit, options));
     if (calls > 0) latencies.push(took / calls);
     stage.window = { calls: 0, peakInUse: stage.jobs.length, endsAt: window.endsAt + windowMs };
