@@ -14,6 +14,7 @@ import { digest } from "../sharing/rules/identity/server-name.ts";
 import { isProber } from "../sharing/monitor-lease.ts";
 import type { ClientState, Usage } from "./client-state.ts";
 import { lastCalledAt } from "../health/probes/is-monitored.ts";
+import { MAX_DELAY_MS } from "../call/rules/retry-delay.ts";
 
 /**
  * After this time without a call not even `pool.min` is kept: postgres.js closes its own after 30
@@ -132,6 +133,6 @@ function closeIfIdle(client: ClientState): void {
 export function readEndTimeout(options: { readonly timeout?: unknown } = {}): number | undefined {
   const timeout = typeof options === "object" ? options?.timeout ?? undefined : NaN;
   if (timeout === undefined) return undefined;
-  if (typeof timeout === "number" && timeout >= 0) return Math.min(timeout * 1000, 2 ** 31 - 1);
+  if (typeof timeout === "number" && timeout >= 0) return Math.min(timeout * 1000, MAX_DELAY_MS);
   throw new UsageError("end() takes nothing, or seconds: await db.end({ timeout: 5 })");
 }

@@ -103,12 +103,7 @@ export const ExecutionStrategy: ExecutionPresets = {
   /** 5 attempts, 100 ms · 2ⁿ up to 30 s: the availability guide's high-availability example. */
   robust(): ExecutionStrategy {
     return {
-      retry: RetryStrategy.exponential({
-        initialDelayMs: 100,
-        maxDelayMs: 30_000,
-        multiplier: 2,
-        maxAttempts: 5,
-      }),
+      retry: RetryStrategy.exponential({ maxDelayMs: 30_000, maxAttempts: 5 }),
       timeout: TimeoutStrategy.robust(),
     };
   },
