@@ -63,27 +63,6 @@ function waitUntil(work: Promise<unknown>): void {
   builtinModule<Required<Runtime>>("cloudflare:workers")?.waitUntil?.(work);
 }
 
-/**
- * The runtime for Workers, where connections end with their request. Inside a Durable Object, this runtime treats the
- * object's lifetime as one long request.
- */
-export const workersRuntime: Runtime = {
-  clock,
-  random: Math.random,
-  uniqueId,
-  dateOf: (epochMs) => new Date(epochMs),
-  bufferOf,
-  asyncLocal: isolateLocal,
-  bodyIn: replaceBody,
-  print,
-  warn,
-  persistentIO: false,
-  background: false,
-  here,
-  waitUntil,
-  signer: webSigner,
-};
-
 /** The runtime for a Durable Object: its requests share sockets, but no timer keeps it running between requests. */
 export const durableObjectRuntime: Runtime = {
   clock,
@@ -98,4 +77,15 @@ export const durableObjectRuntime: Runtime = {
   persistentIO: true,
   background: false,
   signer: webSigner,
+};
+
+/**
+ * The runtime for Workers, where connections end with their request. Inside a Durable Object, this runtime treats the
+ * object's lifetime as one long request.
+ */
+export const workersRuntime: Runtime = {
+  ...durableObjectRuntime,
+  persistentIO: false,
+  here,
+  waitUntil,
 };

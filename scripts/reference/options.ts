@@ -38,7 +38,6 @@ const READ_BELOW: readonly string[] = [
   "readPreference",
   "execution.timeout",
   "recovery",
-  "buffer",
   "probe",
   "circuit",
   "outlier",

@@ -64,7 +64,7 @@ export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
 }
 
 /** Codes of a certificate that is not signed by a trusted authority, as at Supabase, Heroku and Railway. */
-const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
+export const UNKNOWN_AUTHORITY: RegExp = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
 const TRUST =
   "Give its authority's certificate (sslrootcert=… in the URL, or tls: { ca }), or encrypt without " +
   "checking the certificate: sslmode=require";

@@ -26,14 +26,6 @@ export const RECOVERY_NUMBERS = {
   failbackAfterMs: 60_000,
 };
 
-export const BUFFER_NUMBERS = {
-  windowMs: 29_000,
-  maxWrites: 1_000_000,
-  maxBytes: 268_435_456,
-  minBetweenMs: 60_000,
-  drain: 1,
-};
-
 export const PROBE_NUMBERS = {
   intervalMs: 10_000,
   timeoutMs: 1_000,

@@ -6,6 +6,7 @@
 
 import type { Failure } from "../../../../mod.ts";
 import { poolerRefusal } from "../../../../src/outcomes/pooler.ts";
+import { UNKNOWN_AUTHORITY } from "../../../postgres/protocol/failure.ts";
 import { truncate } from "../../text.ts";
 import { duration, quoted } from "../format.ts";
 import type { Inspection, UrlHost } from "../facts.ts";
@@ -21,7 +22,6 @@ export const CLOSED_BY_PEER: ReadonlySet<string> = new Set([
   "EPIPE",
 ]);
 
-const AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
 const UNREACHABLE: ReadonlySet<string> = new Set(["ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH"]);
 
 /** The finding for an address at which the connection or the login failed. */
@@ -54,7 +54,7 @@ export function connectFailureFinding(
     default:
   }
   if (CLOSED_BY_PEER.has(code)) return finding("hung-up", [server], { server });
-  if (AUTHORITY.test(code)) return finding("certificate-authority", [server], { server });
+  if (UNKNOWN_AUTHORITY.test(code)) return finding("certificate-authority", [server], { server });
   if (judged?.isThere === true) return finding("silent", [server], { server, time });
   if (code === "CONNECT_TIMEOUT" || UNREACHABLE.has(code)) {
     return finding("unreachable", [server], { server, time });
