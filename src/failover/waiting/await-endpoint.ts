@@ -92,7 +92,8 @@ function waitInQueue(
     const isOver = call.state !== "waiting" || limitMs === 0;
     if (isOver || requestWatchdog === undefined) {
       const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
-      return { lacks: "endpoint", limitMs, request: () => woken, review };
+      // The probe that admits a call gives its connection back two microtasks later. Before that the call would log in.
+      return { lacks: "endpoint", limitMs, request: () => woken.then().then(), review };
     }
     const search = operation.scope.pending.primarySearch;
     return {

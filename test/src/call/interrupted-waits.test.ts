@@ -37,7 +37,6 @@ const WAITS: readonly Wait[] = [
     prepare() {
       const s = sharedStage();
       s.store.mood = "hangs";
-      s.b.latencyMs = s.c.latencyMs = 200;
       return { ...s, db: s.isolate({ sharing: { coldWaitMs: 1_000 } }) };
     },
     aborted: [
@@ -46,7 +45,7 @@ const WAITS: readonly Wait[] = [
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (0 of 10 connections in use, 1 call waiting)',
+      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (the store has not answered)',
     ],
   },
   {

@@ -135,7 +135,9 @@ describe("a fault of one host", () => {
     for (const host of [stage.a, stage.b, stage.c]) host.die();
     const error = await errorOf(stage, stage.db.query(WRITE));
     expect(error).toMatchObject({ code: "UNAVAILABLE", networkCode: "ECONNREFUSED" });
-    for (const name of "abc") expect(error.message).toContain(`main [host ${name}] (unknown: `);
+    for (const name of "abc") {
+      expect(error.message).toContain(`main [host ${name}] (unknown, suspect: `);
+    }
   });
 });
 

@@ -57,6 +57,16 @@ describe.each([[1, 0], [2, 0], [1, 2]])(
   },
 );
 
+test("a call that a probe admits gets that probe's connection, and does not log in", async () => {
+  const s = await full(2, 0);
+  const writing = s.write();
+  await s.clock.advance(3_000);
+  s.a.maxConnections = 100;
+  expect(await s.clock.runUntil(writing)).toBe("ok");
+  await s.clock.advance(10);
+  expect(s.a.open).toBe(1);
+});
+
 test("a few calls a second cause hardly more logins than one each", async () => {
   const s = await full(1);
   for (let n = 0; n < 60; n++) {

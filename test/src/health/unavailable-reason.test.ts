@@ -75,7 +75,9 @@ describe("no eligible endpoint, because every circuit is open", () => {
     let error = await errorOf(s, s.db.query("select 1"));
     while (!(error instanceof CircuitOpenError)) error = await errorOf(s, s.db.query("select 1"));
     expect(error.kind).toBe("unavailable");
-    expect(error.message).toMatch(/a \(primary: .*refused.*\)\. The next trial is due in/i);
+    expect(error.message).toMatch(
+      /a \(primary, circuit open: .*refused.*\)\. The next trial is due in/i,
+    );
   });
 
   test("the error does not leak the parameters of the call that opened the circuit", async () => {
@@ -95,5 +97,5 @@ test("an SQL error is not given as the reason why an endpoint is unavailable", a
   await errorOf(s, s.db.query("selct 1"));
   s.db.isolate("a");
   const error = await errorOf(s, s.db.query("select 1"));
-  expect(error.message).toContain("a (primary). It is held open by hand");
+  expect(error.message).toContain("a (primary, isolated). It is held open by hand");
 });

@@ -31,7 +31,7 @@ describe("a hedged read", () => {
     expect(result).toMatchObject({ servedBy: "c", attempts: 2, elapsedMs: 21 });
     expect(s.clock.now()).toBe(before + 21);
     expect(sent(s)).toEqual([0, 1, 1]);
-    expect(told(s, "hedge")).toEqual(["b c 20 sent", "b c 20 over second"]);
+    expect(told(s, "hedge")).toEqual(["b c 20 sent slow", "b c 20 over second"]);
     expect(told(s, "connection")).toEqual(["b closed overtaken"]);
     expect(s.b.open).toBe(0);
     expectIdle(s);
@@ -54,7 +54,7 @@ describe("a hedged read", () => {
     s.c.latencyMs = 50;
     const result = await s.clock.runUntil(s.db.query(READ));
     expect(result).toMatchObject({ servedBy: "b", attempts: 2, elapsedMs: 30 });
-    expect(told(s, "hedge")).toEqual(["b c 20 sent", "b c 20 over first"]);
+    expect(told(s, "hedge")).toEqual(["b c 20 sent slow", "b c 20 over first"]);
     expect([s.b.open, s.c.open]).toEqual([1, 0]);
     expectIdle(s);
   });
@@ -98,7 +98,7 @@ describe("a hedged read", () => {
     const result = await s.clock.runUntil(answer);
     expect(result).toMatchObject({ servedBy: "c", attempts: 2, elapsedMs: 50 });
     expect(told(s, "retry")).toEqual([]);
-    expect(told(s, "hedge")).toEqual(["b c 20 sent", "b c 20 over second"]);
+    expect(told(s, "hedge")).toEqual(["b c 20 sent slow", "b c 20 over second"]);
     expect(s.db.stats().endpoints.map((e) => e.failed)).toEqual([0, 1, 0]);
     expectIdle(s);
   });
@@ -123,7 +123,7 @@ describe("a hedged read", () => {
     s.c.cut();
     expect(await s.clock.runUntil(answer)).toMatchObject({ servedBy: "a", attempts: 3 });
     expect(told(s, "retry")).toEqual(["c disconnected 2 0"]);
-    expect(told(s, "hedge")).toEqual(["b c 20 sent", "b c 20 over neither"]);
+    expect(told(s, "hedge")).toEqual(["b c 20 sent slow", "b c 20 over neither"]);
     expect(sent(s)).toEqual([1, 1, 1]);
     expectIdle(s);
   });
@@ -172,7 +172,7 @@ describe("a hedged read that is cancelled", () => {
     expect(error).toMatchObject({ code: "DEADLINE", attempts: 2, executed: "unknown" });
     expect(s.clock.now()).toBe(before + 70);
     expect([s.b.open, s.c.open]).toEqual([0, 0]);
-    expect(told(s, "hedge")).toEqual(["b c 20 sent", "b c 20 over neither"]);
+    expect(told(s, "hedge")).toEqual(["b c 20 sent slow", "b c 20 over neither"]);
     expectIdle(s);
   });
 
