@@ -6,7 +6,7 @@
  */
 
 import type { CallHooks } from "../call/state.ts";
-import { missingEndpoint } from "../failover/waiting/await-endpoint.ts";
+import { missingEndpoint } from "../failover/waiting/missing-endpoint.ts";
 import {
   waitAfterFailure,
   waitBeforeSelection,

@@ -6,7 +6,7 @@
  */
 
 import { at } from "./rules/circuit-breaker.ts";
-import { isHoldfastError } from "../errors.ts";
+import { type HoldfastError, isHoldfastError } from "../errors.ts";
 import type { HealthSource } from "./rules/health-state.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
 import { note } from "../observability/rules/latency.ts";
@@ -155,12 +155,12 @@ export function reportAnswered(client: HealthClient, endpoint: HealthEndpoint): 
 export function reportGivenUp(client: HealthClient, error: unknown, attempts?: number): void {
   if (!isHoldfastError(error)) return;
   client.failedCalls++;
-  client.bus.emit({
-    type: "failed",
-    code: error.code,
-    ...(error.endpoint === undefined ? {} : { endpoint: error.endpoint }),
-    attempts: attempts ?? error.attempts,
-  });
+  emitFailed(client, error, attempts ?? error.attempts);
+}
+
+export function emitFailed({ bus }: HealthClient, error: HoldfastError, attempts: number): void {
+  const { code, endpoint } = error;
+  bus.emit({ type: "failed", code, ...(endpoint !== undefined && { endpoint }), attempts });
 }
 
 /**

@@ -15,6 +15,7 @@ import type { ListeningScope, SubscriptionSet } from "./state.ts";
 import type { Subscriber } from "./subscriber.ts";
 import { isWaking } from "../pool/reached.ts";
 import { backoffMs } from "../time/backoff.ts";
+import { emitFailed } from "../health/record-attempt.ts";
 
 /** Exponential backoff between reconnects, of which one half is jitter (our choice). */
 const RECONNECTS = { firstMs: 50, maxMs: 5_000 };
@@ -170,7 +171,7 @@ export class Subscriptions implements SubscriptionSet {
 
   /** A subscriber that has listened is told and stays. A `listen()` under way rejects if waiting is of no use. */
   #fail(subscribers: readonly Subscriber[], error: HoldfastError): void {
-    const { bus, topology, endpoints } = this.#scope.client;
+    const { topology, endpoints } = this.#scope.client;
     const isFinal = isLasting(error) ||
       topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS &&
         !this.#foundWaking && ![...endpoints.values()].some(isWaking);
@@ -178,13 +179,7 @@ export class Subscriptions implements SubscriptionSet {
       if (one.state !== "starting") one.interrupt(error);
       else if (isFinal) void this.remove(one, error);
     }
-    const { code, endpoint } = error;
-    bus.emit({
-      type: "failed",
-      code,
-      attempts: 1,
-      ...(endpoint === undefined ? {} : { endpoint }),
-    });
+    emitFailed(this.#scope.client, error, 1);
   }
 
   async #pause(delayMs: number): Promise<void> {

@@ -40,7 +40,8 @@ export function applySnapshot(
       const open = openChange(endpoint.shared.changes = entry.changes ?? []);
       endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
       applyRemoval(client, endpoint, entry);
-      applyLag(client, sharedState, endpoint, entry);
+      applyLag(client, endpoint, entry);
+      forgetIfOld(client, sharedState, endpoint);
       applyCircuit(client, endpoint, entry, cached);
       const since = entry.suspectSince;
       endpoint.suspicion = since === undefined
@@ -158,12 +159,7 @@ function applyRemoval(
  * Applies the replication lag that others measured, if it is newer. It expires: a replica whose lag
  * is no longer measured may be an hour behind.
  */
-function applyLag(
-  client: SharingClient,
-  sharedState: SharedState,
-  endpoint: SharingEndpoint,
-  { lag }: CachedEndpoint,
-): void {
+function applyLag(client: SharingClient, endpoint: SharingEndpoint, { lag }: CachedEndpoint): void {
   const { member, shared } = endpoint;
   if (lag !== undefined && lag.at > shared.lagAt && member.role === "replica") {
     recordLag(member.load, lag.lagMs, lag.at, true);
@@ -171,7 +167,6 @@ function applyLag(
     shared.ownLag = false;
     rescore(endpoint, client.runtime.clock.now());
   }
-  forgetIfOld(client, sharedState, endpoint);
 }
 
 /** Forgets every lag that was measured too long ago. */

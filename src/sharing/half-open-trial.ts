@@ -65,7 +65,7 @@ export function endTrial(
 async function passesTrial(scope: SharingScope, endpoint: SharingEndpoint): Promise<boolean> {
   for (let answered = 0; answered < scope.client.settings.circuit.successesToClose; answered++) {
     const found = await requestCheck(scope, endpoint);
-    if (!found.alive || found.report === undefined) return false;
+    if (found.report === undefined) return false;
   }
   return true;
 }

@@ -32,7 +32,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   const { clock, random } = client.runtime;
   const startedAt = clock.now();
   if (client.over || !admits(sharedState.circuit, startedAt, STORE_CIRCUIT)) return;
-  stepStoreCircuit(client, sharedState, { type: "trial" });
+  stepStoreCircuit(sharedState, { type: "trial" }, startedAt);
   sharedState.syncingSince = startedAt;
   sharedState.hasNews = false;
   sharedState.syncedAt = startedAt;
@@ -96,12 +96,7 @@ function noteRefusal(
   if (refusal === undefined) return;
   sharedState.counts.failures++;
   if (refusal !== sharedState.refusal) {
-    client.bus.emit({
-      type: "store",
-      store: sharedState.store.name,
-      phase: "lost",
-      because: refusal,
-    });
+    emitStore(client, sharedState, "lost", refusal);
     if (isContended !== true) warn(client, refusal);
   }
   sharedState.refusal = refusal;
@@ -161,17 +156,12 @@ export function receiveSnapshot(
 
 function succeed(client: SharingClient, sharedState: SharedState, startedAt: number): void {
   sharedState.answeredAt = startedAt;
-  stepStoreCircuit(client, sharedState, { type: "success" });
+  stepStoreCircuit(sharedState, { type: "success" }, client.runtime.clock.now());
   if (sharedState.hasWarned) warn(client, `the ${sharedState.store.name} store is back`);
   sharedState.hasWarned = false;
   if (!sharedState.isStoreLost) return;
   sharedState.isStoreLost = false;
-  client.bus.emit({
-    type: "store",
-    store: sharedState.store.name,
-    phase: "found",
-    because: "it answers again",
-  });
+  emitStore(client, sharedState, "found", "it answers again");
 }
 
 function fail(client: SharingClient, sharedState: SharedState, error: unknown): void {
@@ -181,12 +171,10 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   forgetOldLag(client, sharedState);
   const overloaded = error instanceof StoreError && error.overloaded;
   const totals = { calls: 0, failures: 0, slow: 0 };
-  stepStoreCircuit(client, sharedState, { type: "failure", totals, random: random() });
+  stepStoreCircuit(sharedState, { type: "failure", totals, random: random() }, now);
   if (overloaded) {
-    stepStoreCircuit(client, sharedState, {
-      type: "told",
-      until: now + OVERLOADED_MS * (0.5 + random()),
-    });
+    const until = now + OVERLOADED_MS * (0.5 + random());
+    stepStoreCircuit(sharedState, { type: "told", until }, now);
   }
   const { circuit } = sharedState;
   // Processes that lost the store together do not come back to it together.
@@ -203,7 +191,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   if (sharedState.isStoreLost || circuit.phase !== "open") return;
   sharedState.isStoreLost = true;
   dropReportedStates(client);
-  client.bus.emit({ type: "store", store: sharedState.store.name, phase: "lost", because });
+  emitStore(client, sharedState, "lost", because);
 }
 
 /**
@@ -221,15 +209,15 @@ function dropReportedStates(client: SharingClient): void {
   }
 }
 
-function stepStoreCircuit(
-  client: SharingClient,
-  sharedState: SharedState,
-  event: CircuitEvent,
+function stepStoreCircuit(sharedState: SharedState, event: CircuitEvent, now: number): void {
+  sharedState.circuit = stepCircuit(sharedState.circuit, event, now, STORE_CIRCUIT);
+}
+
+function emitStore(
+  { bus }: SharingClient,
+  { store }: SharedState,
+  phase: "lost" | "found",
+  because: string,
 ): void {
-  sharedState.circuit = stepCircuit(
-    sharedState.circuit,
-    event,
-    client.runtime.clock.now(),
-    STORE_CIRCUIT,
-  );
+  bus.emit({ type: "store", store: store.name, phase, because });
 }

@@ -9,7 +9,7 @@ import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { missingEndpoint } from "./await-endpoint.ts";
+import { missingEndpoint } from "./missing-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
 import { isRefusing } from "./primary-availability.ts";
 import { investigateRefusal } from "./refused-write.ts";
