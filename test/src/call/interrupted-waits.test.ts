@@ -73,7 +73,7 @@ const WAITS: readonly Wait[] = [
     aborted: ["ABORTED", "The caller's signal fired while the call waited for an endpoint"],
     late: [
       "DEADLINE",
-      "No primary was found within 100 ms; known are a (primary: connect ECONNREFUSED), b (replica), c (replica)",
+      "No primary was found within 100 ms; known are a (primary, circuit open: connect ECONNREFUSED), b (replica), c (replica)",
     ],
   },
   {

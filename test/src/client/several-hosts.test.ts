@@ -136,7 +136,7 @@ describe("a fault of one host", () => {
     const error = await errorOf(stage, stage.db.query(WRITE));
     expect(error).toMatchObject({ code: "UNAVAILABLE", networkCode: "ECONNREFUSED" });
     for (const name of "abc") {
-      expect(error.message).toContain(`main [host ${name}] (unknown, suspect: `);
+      expect(error.message).toContain(`main [host ${name}] (unknown, `);
     }
   });
 });

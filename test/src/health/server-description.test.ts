@@ -6,10 +6,13 @@ import { hedged, READ } from "../../support/stage/hedge.ts";
 import { caught, errorOf, stage } from "../../support/stage/mod.ts";
 
 test("an error gives the reason for each endpoint that is avoided, and none for the others", async () => {
-  const s = stage({ declared: { a: { access: "readOnly" } } });
+  const s = stage();
   s.db.isolate("b");
-  const error = await errorOf(s, s.db.query("insert into t values (1)"));
-  expect(error.message).toMatch(/a \(\w+\), b \(replica, isolated\), c \(replica\)/);
+  const error = await errorOf(
+    s,
+    s.db.query(READ, [], { readPreference: { mode: "secondary", tags: [{ zone: "none" }] } }),
+  );
+  expect(error.message).toContain("a (primary), b (replica, isolated), c (replica)");
 });
 
 test("a call whose endpoint is isolated during its login is told so", async () => {
