@@ -5,9 +5,57 @@
  * @module
  */
 
-import { Bookmarks } from "../dispatch/bookmarks.ts";
+import { lazy } from "../model/lazy.ts";
+import { AlertDelivery } from "../observability/alert-delivery.ts";
+import {
+  alertStats,
+  allDelivered,
+  createAlertingState,
+  isDelivering,
+} from "../observability/alert-state.ts";
+import type { AlertChange } from "../observability/rules/alerts.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
+import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
+import { awaitSharedState, missingSharedState } from "../sharing/cold-start.ts";
+import { lastReport, outlastReport } from "../sharing/last-report.ts";
+import { returnLease } from "../sharing/monitor-lease.ts";
+import { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts";
+import { withServerNames } from "../sharing/server-identity.ts";
+import { createSharedState } from "../sharing/shared-state.ts";
+import { sharingStats } from "../sharing/sharing-stats.ts";
+import type { SharingScope } from "../sharing/state.ts";
+import { startSharing, syncIfDue, syncWithCall } from "../sharing/sync-schedule.ts";
+import { sync } from "../sharing/sync.ts";
+import { watchRecoveries } from "../failover/automatic-promotion.ts";
+import { watchFailover } from "../failover/detect-primary-failure.ts";
+import { failbackEndpoints, watchFailback } from "../failover/failback.ts";
+import { startReconciling } from "../failover/reconcile-cluster.ts";
+import { readIn } from "../sessions/lazy-result.ts";
+import { refuseSettings } from "../sessions/refuse-settings.ts";
+import { inSession } from "../sessions/session-context.ts";
+import {
+  awaitPosition,
+  isToAsk,
+  missingBookmarkCheck,
+  skipStaleReplica,
+} from "../sessions/wait-for-position.ts";
+import { runBatch } from "../transactions/batch.ts";
+import { queryReadOnly } from "../transactions/read-only-query.ts";
+import { runTransaction } from "../transactions/retry-transaction.ts";
+import { runBatchOnce } from "../exactly-once/idempotent-batch.ts";
+import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
+import { writeOnce } from "../exactly-once/idempotent-write.ts";
+import { tokenTexts } from "../exactly-once/rules/table.ts";
+import type { ListeningScope } from "../listening/state.ts";
+import { sharedFiring } from "../client/alert-routing.ts";
 import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
+import { readAlerts } from "../options/alerts.ts";
+import { listenOn } from "../options/listen.ts";
+import { readRequired, readSettings } from "../options/session-settings.ts";
+import { readSharing } from "../options/sharing.ts";
+import { readTokens } from "../options/tokens.ts";
+import { stream } from "../streaming/stream.ts";
+import { Bookmarks } from "../dispatch/bookmarks.ts";
 import type {
   Alerts,
   Capabilities,
@@ -21,58 +69,10 @@ import type {
   Streaming,
   Transactions,
 } from "../dispatch/capabilities.ts";
-import { runBatchOnce } from "../exactly-once/idempotent-batch.ts";
-import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
-import { writeOnce } from "../exactly-once/idempotent-write.ts";
-import { tokenTexts } from "../exactly-once/rules/table.ts";
-import { watchRecoveries } from "../failover/automatic-promotion.ts";
-import { watchFailover } from "../failover/detect-primary-failure.ts";
-import { failbackEndpoints, watchFailback } from "../failover/failback.ts";
-import { startReconciling } from "../failover/reconcile-cluster.ts";
-import type { ListeningScope } from "../listening/state.ts";
 import { changePrimary } from "../dispatch/manual-failover.ts";
-import { lazy } from "../model/lazy.ts";
-import { AlertDelivery } from "../observability/alert-delivery.ts";
-import {
-  alertStats,
-  allDelivered,
-  createAlertingState,
-  isDelivering,
-} from "../observability/alert-state.ts";
-import type { AlertChange } from "../observability/rules/alerts.ts";
-import { readAlerts } from "../options/alerts.ts";
-import { listenOn } from "../options/listen.ts";
-import { readSharing } from "../options/sharing.ts";
-import { readTokens } from "../options/tokens.ts";
-import { readIn } from "../sessions/lazy-result.ts";
-import { readRequired, readSettings } from "../options/session-settings.ts";
 import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
-import { inSession } from "../sessions/session-context.ts";
-import { refuseSettings } from "../sessions/refuse-settings.ts";
-import {
-  awaitPosition,
-  isToAsk,
-  missingBookmarkCheck,
-  skipStaleReplica,
-} from "../sessions/wait-for-position.ts";
-import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
-import { awaitSharedState, missingSharedState } from "../sharing/cold-start.ts";
-import { returnLease } from "../sharing/monitor-lease.ts";
-import { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts";
-import { withServerNames } from "../sharing/server-identity.ts";
-import { createSharedState } from "../sharing/shared-state.ts";
-import { sharingStats } from "../sharing/sharing-stats.ts";
-import type { SharingScope } from "../sharing/state.ts";
-import { sync } from "../sharing/sync.ts";
-import { startSharing, syncIfDue, syncWithCall } from "../sharing/sync-schedule.ts";
-import { stream } from "../streaming/stream.ts";
 import { Tokens } from "../dispatch/tokens.ts";
-import { runBatch } from "../transactions/batch.ts";
-import { queryReadOnly } from "../transactions/read-only-query.ts";
-import { runTransaction } from "../transactions/retry-transaction.ts";
 import { ReservedConnection } from "../reserved.ts";
-import { lastReport, outlastReport } from "../sharing/last-report.ts";
-import { sharedFiring } from "../client/alert-routing.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
