@@ -6,7 +6,6 @@
 
 import { quantiles } from "../observability/rules/latency.ts";
 import { isAvailable, sum as sumOf } from "../observability/rules/alert-metrics.ts";
-import { score } from "../health/rules/score.ts";
 import { balance } from "../call/rules/retry-budget.ts";
 import { bufferStats } from "../failover/waiting/wait-queue-stats.ts";
 import { alertStats } from "../observability/alert-state.ts";

@@ -29,7 +29,7 @@ import type { OverdueListener } from "../attempt-timer.ts";
 import { quietly } from "../../model/quietly.ts";
 import { describeNow, describeServer } from "../../health/server-description.ts";
 import { suspect } from "../../health/health-state.ts";
-import { actOn, SilenceWatcher } from "./silence-watcher.ts";
+import { actOn, type SilenceWatcher } from "./silence-watcher.ts";
 import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 
 /** Whether the call is a read that another endpoint might serve. */

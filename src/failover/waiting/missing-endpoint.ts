@@ -5,7 +5,7 @@
  */
 
 import { DeadlineError, type ErrorFacts, NoPrimaryError, UnavailableError } from "../../errors.ts";
-import { wait, type WaitEnd } from "../../async/wait.ts";
+import type { WaitEnd } from "../../async/wait.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { retryLogin } from "../../call/retry/decide-retry.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
