@@ -7,7 +7,7 @@
 import type { EndpointStats, FailoverReport, IsolationResult } from "../../mod.ts";
 import type { Subcommand } from "./args.ts";
 import type { ApiClient } from "./api-client.ts";
-import { CommandError, EXIT, type ExitCode } from "./exit-code.ts";
+import { CommandError, EXIT, type ExitCode, usageError } from "./exit-code.ts";
 import { milliseconds, type StatsResponse } from "./status-table.ts";
 import { print, printDiagnostic, promptYesNo } from "./terminal.ts";
 import { escapeControls } from "./text.ts";
@@ -81,7 +81,7 @@ export async function failOver(
 function primaryOf({ primary, endpoints }: StatsResponse): string {
   const last = primary ?? endpoints.find(({ role }) => role === "outdated")?.id;
   if (last !== undefined) return last;
-  throw new CommandError(EXIT.usage, "The previous primary is unknown: pass --from");
+  throw usageError("The previous primary is unknown: pass --from");
 }
 
 function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {

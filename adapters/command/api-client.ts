@@ -7,7 +7,7 @@
 import { isLoopback } from "../wire/loopback.ts";
 import type { Problem } from "../wire/problem.ts";
 import { uncached } from "../wire/uncached.ts";
-import { CommandError, EXIT } from "./exit-code.ts";
+import { CommandError, EXIT, usageError } from "./exit-code.ts";
 
 /** The default request timeout. `failover` and `watch` take longer, and pass their own signals. */
 const TIMEOUT_MS = 30_000;
@@ -66,17 +66,13 @@ export function createApiClient(given: string, token: string): ApiClient {
 function baseOf(given: string): string {
   const url = URL.canParse(given) ? new URL(given) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol)) {
-    throw new CommandError(EXIT.usage, "The URL is invalid. Example: https://db.example.com/db");
+    throw usageError("The URL is invalid. Example: https://db.example.com/db");
   }
   if (url.username !== "" || url.password !== "") {
-    throw new CommandError(
-      EXIT.usage,
-      "The URL contains a password: the token belongs in HOLDFAST_TOKEN",
-    );
+    throw usageError("The URL contains a password: the token belongs in HOLDFAST_TOKEN");
   }
   if (url.protocol === "http:" && !isLoopback(url.hostname)) {
-    throw new CommandError(
-      EXIT.usage,
+    throw usageError(
       "The token would be sent unencrypted to another machine: use https, or a tunnel on localhost",
     );
   }

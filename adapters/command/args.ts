@@ -6,7 +6,7 @@
 
 import { parseArgs } from "node:util";
 import type { DoctorArguments } from "./doctor/doctor.ts";
-import { CommandError, EXIT } from "./exit-code.ts";
+import { type CommandError, usageError } from "./exit-code.ts";
 
 /** A subcommand with its own arguments. */
 export type Subcommand =
@@ -62,15 +62,15 @@ export function readArgs(args: readonly string[]): CommandLine {
   const { values, positionals } = parseOptions(args);
   const [command = "help", ...operands] = positionals;
   const name = values.help === true ? "help" : values.version === true ? "version" : command;
-  if (!isSubcommand(name)) throw usageError(`There is no command "${name}"`);
+  if (!isSubcommand(name)) throw argumentError(`There is no command "${name}"`);
   const subcommand = subcommandOf(name, operands, values);
   const isFailover = subcommand.name === "failover" || subcommand.name === "help";
   if (!isFailover && (values.from !== undefined || values.yes === true)) {
-    throw usageError("--from and --yes apply only to failover");
+    throw argumentError("--from and --yes apply only to failover");
   }
   const isDoctor = subcommand.name === "doctor" || subcommand.name === "help";
   if (!isDoctor && (values.processes !== undefined || values.pool !== undefined)) {
-    throw usageError("--processes and --pool apply only to doctor");
+    throw argumentError("--processes and --pool apply only to doctor");
   }
   return {
     subcommand,
@@ -85,11 +85,11 @@ function parseOptions(args: readonly string[]) {
     return parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
   } catch (error) {
     if (args.some((arg) => /^--token(=|$)/.test(arg))) {
-      throw usageError(
+      throw argumentError(
         "A token must not be an argument, because other users could read it: set HOLDFAST_TOKEN",
       );
     }
-    throw usageError(error instanceof Error ? error.message : String(error));
+    throw argumentError(error instanceof Error ? error.message : String(error));
   }
 }
 
@@ -106,10 +106,10 @@ function subcommandOf(
   const [min, max, description] = POSITIONALS[name];
   const [first = "", ...more] = operands;
   if (operands.length < min || (min > 0 && first === "")) {
-    throw usageError(`${name} needs ${description}`);
+    throw argumentError(`${name} needs ${description}`);
   }
   if (operands.length > max) {
-    throw usageError(`${name} got an unexpected argument "${operands[max]}"`);
+    throw argumentError(`${name} got an unexpected argument "${operands[max]}"`);
   }
   switch (name) {
     case "isolate":
@@ -142,13 +142,13 @@ const DEFAULT_POOL_MAX = 10;
 
 function parseCount(text: string, option: string): number {
   if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
-  throw usageError(`${option} takes a number from 1 to 999999`);
+  throw argumentError(`${option} takes a number from 1 to 999999`);
 }
 
 function isSubcommand(command: string): command is Subcommand["name"] {
   return Object.hasOwn(POSITIONALS, command);
 }
 
-function usageError(message: string): CommandError {
-  return new CommandError(EXIT.usage, `${message}. See holdfast --help`);
+function argumentError(message: string): CommandError {
+  return usageError(`${message}. See holdfast --help`);
 }

@@ -7,7 +7,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import process from "node:process";
-import { CommandError, EXIT } from "./exit-code.ts";
+import { usageError } from "./exit-code.ts";
 
 /** A variable's value. `source` says where it is from, and is absent if no file has the variable. */
 export interface Variable {
@@ -48,7 +48,7 @@ export class EnvFiles {
       // Bun has loaded the files into the environment.
       return { value: set, source: set === entry.text ? entry.file : "the environment" };
     }
-    if (this.#unread !== undefined) throw new CommandError(EXIT.usage, this.#unread);
+    if (this.#unread !== undefined) throw usageError(this.#unread);
     const value = this.#expand(name, { left: MAX_REFERENCES });
     return entry !== undefined && value ? { value, source: entry.file } : undefined;
   }
@@ -57,7 +57,7 @@ export class EnvFiles {
     const entry = this.#entries.get(name);
     if (entry === undefined || entry.isLiteral) return entry?.text;
     const refuse = (what: string): never => {
-      throw new CommandError(EXIT.usage, `${name} in ${entry.file} refers to ${what}`);
+      throw usageError(`${name} in ${entry.file} refers to ${what}`);
     };
     return entry.text.replace(
       REFERENCE,

@@ -30,3 +30,8 @@ export class CommandError extends Error {
     this.problem = problem;
   }
 }
+
+/** The error for invalid usage, after which nothing was changed. */
+export function usageError(message: string): CommandError {
+  return new CommandError(EXIT.usage, message);
+}

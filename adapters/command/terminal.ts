@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { createInterface } from "node:readline/promises";
 import { EnvFiles } from "./env-files.ts";
-import { CommandError, EXIT } from "./exit-code.ts";
+import { usageError } from "./exit-code.ts";
 import type { Terminal } from "./text.ts";
 
 /** Prints a result to stdout. */
@@ -39,10 +39,7 @@ export function currentTerminal(): Terminal {
 /** Prompts for yes or no. Rejects with a usage error if there is no terminal. */
 export async function promptYesNo(question: string): Promise<boolean> {
   if (process.stdin.isTTY !== true || process.stderr.isTTY !== true) {
-    throw new CommandError(
-      EXIT.usage,
-      "There is no terminal for a confirmation: pass --yes if you are sure",
-    );
+    throw usageError("There is no terminal for a confirmation: pass --yes if you are sure");
   }
   const readline = createInterface({ input: process.stdin, output: process.stderr });
   try {
@@ -68,8 +65,7 @@ const NOT_FROM_FILES = "Only status and watch read .env, and only for both URL a
 export function urlFrom(given: string | undefined): string {
   const url = given ?? process.env["HOLDFAST_URL"] ?? "";
   if (url !== "") return url;
-  throw new CommandError(
-    EXIT.usage,
+  throw usageError(
     `The HTTP API's URL is missing: pass --url, or set HOLDFAST_URL. ${NOT_FROM_FILES}`,
   );
 }
@@ -85,10 +81,9 @@ export function tokenFrom(
   const token = (file === undefined ? variable : read(file))?.trim() ?? "";
   if (/^[\x21-\x7e]+$/.test(token)) return token;
   if (token !== "") {
-    throw new CommandError(EXIT.usage, "The token contains invalid characters");
+    throw usageError("The token contains invalid characters");
   }
-  throw new CommandError(
-    EXIT.usage,
+  throw usageError(
     `There is no token: set HOLDFAST_TOKEN, or pass --token-file. ${NOT_FROM_FILES}`,
   );
 }
@@ -98,6 +93,6 @@ function read(file: string): string {
     return readFileSync(file, "utf8");
   } catch (error) {
     const { code = "unreadable" } = error as { readonly code?: string };
-    throw new CommandError(EXIT.usage, `The token file cannot be read (${code})`);
+    throw usageError(`The token file cannot be read (${code})`);
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import { EnvFiles } from "../env-files.ts";
-import { CommandError, EXIT, type ExitCode } from "../exit-code.ts";
+import { EXIT, type ExitCode, usageError } from "../exit-code.ts";
 import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
 import { escapeControls } from "../text.ts";
 import { findingsOf } from "./checks/all.ts";
@@ -58,10 +58,7 @@ export async function diagnose(
   const parsed = urls.map((url, i) => targetsIn(url, i + 1));
   const targets = withDistinctNames(parsed.flatMap((result) => "code" in result ? [] : result));
   if (targets.length > MAX_SERVERS) {
-    throw new CommandError(
-      EXIT.usage,
-      `The URLs name ${targets.length} servers, but the limit is ${MAX_SERVERS}`,
-    );
+    throw usageError(`The URLs name ${targets.length} servers, but the limit is ${MAX_SERVERS}`);
   }
   const progress = new ProgressLine(targets.map(({ urlHost }) => urlHost.name));
   const firstPass = await Promise.all(targets.map(async (target) => {
@@ -100,8 +97,7 @@ function urlsOf(
     if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
     const found = (files ??= new EnvFiles()).get(given);
     if (found === undefined) {
-      throw new CommandError(
-        EXIT.usage,
+      throw usageError(
         `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local or .env of this folder`,
       );
     }

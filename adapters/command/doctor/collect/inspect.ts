@@ -176,7 +176,7 @@ async function poolerOf(own: ScalarQuery, next: Connection | Failure): Promise<P
   // A second login that hangs indicates session mode: the idle first client holds the only server connection.
   if (next instanceof Failure) return next.judged?.isThere === true ? "session" : "unknown";
   try {
-    return await detectPoolMode([own, scalarQueryOn(next)], next);
+    return await detectPoolMode(own, next);
   } catch {
     return "unknown";
   }
