@@ -5,7 +5,7 @@
  */
 
 import type { CircuitPhase, EndpointStats, HealthState, ObservedRole } from "../../../mod.ts";
-import { type Metric, metricsOf, samplesOf, seconds, states, summary } from "./metric.ts";
+import { byLabel, type Metric, metricsOf, samplesOf, seconds, states, summary } from "./metric.ts";
 
 const ROLES: Readonly<Record<ObservedRole, true>> = {
   primary: true,
@@ -86,9 +86,7 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_endpoint_attempts_total",
     "Attempts, by outcome; a retry can follow a failed attempt (this process)",
-    (
-      { answered, failed },
-    ) => [[{ outcome: "answered" }, answered], [{ outcome: "failed" }, failed]],
+    ({ answered, failed }) => byLabel("outcome", { answered, failed }),
   ),
   endpointMetric(
     "summary",
@@ -125,10 +123,7 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
     "gauge",
     "holdfast_pool_connections",
     "Open connections (this process)",
-    ({ pool }) => [
-      [{ state: "idle" }, pool.idle],
-      [{ state: "used" }, pool.inUse],
-    ],
+    ({ pool }) => byLabel("state", { idle: pool.idle, used: pool.inUse }),
   ),
   endpointMetric(
     "gauge",
@@ -158,7 +153,7 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_pool_closed_total",
     "Connections closed, by reason (this process)",
-    ({ pool }) => Object.entries(pool.closed).map(([reason, count]) => [{ reason }, count]),
+    ({ pool }) => byLabel("reason", pool.closed),
   ),
   endpointMetric(
     "counter",

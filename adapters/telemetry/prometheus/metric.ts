@@ -69,6 +69,11 @@ function numberText(value: boolean | number): string {
   return value === -Infinity ? "-Inf" : String(Number(value));
 }
 
+/** One sample for each of `values`, with its key as the value of `label`. */
+export function byLabel(label: string, values: Readonly<Record<string, SampleValue>>): MetricData {
+  return Object.entries(values).map(([key, value]) => [{ [label]: key }, value]);
+}
+
 /** Encodes an enum as one sample per state, 1 for the current state and 0 for the others, so it can be aggregated. */
 export function states<State extends string>(
   label: string,

@@ -5,7 +5,7 @@
  */
 
 import type { BufferStats, SharingStats, Stats } from "../../../mod.ts";
-import { type Metric, metricsOf, seconds, states } from "./metric.ts";
+import { byLabel, type Metric, metricsOf, seconds, states } from "./metric.ts";
 
 const BUFFER_PHASES: Readonly<Record<BufferStats["phase"], true>> = {
   idle: true,
@@ -94,11 +94,8 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_buffer_calls_total",
     "Calls that waited for a primary, or were refused because too many did, by outcome (this process)",
-    ({ buffer: { admitted, refused, expired } }) => [
-      [{ outcome: "admitted" }, admitted],
-      [{ outcome: "refused" }, refused],
-      [{ outcome: "expired" }, expired],
-    ],
+    ({ buffer: { admitted, refused, expired } }) =>
+      byLabel("outcome", { admitted, refused, expired }),
   ),
   clientMetric(
     "gauge",
@@ -110,10 +107,8 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_bookmark_reads_total",
     "Read-your-writes reads, by the role that served them (this process)",
-    ({ bookmarks: { byReplica, byPrimary } }) => [
-      [{ role: "replica" }, byReplica],
-      [{ role: "primary" }, byPrimary],
-    ],
+    ({ bookmarks: { byReplica, byPrimary } }) =>
+      byLabel("role", { replica: byReplica, primary: byPrimary }),
   ),
   clientMetric(
     "counter",
@@ -131,11 +126,8 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_alert_deliveries_total",
     "Alert deliveries, by outcome (this process)",
-    ({ alerts: { delivered, failed, dropped } }) => [
-      [{ outcome: "delivered" }, delivered],
-      [{ outcome: "failed" }, failed],
-      [{ outcome: "dropped" }, dropped],
-    ],
+    ({ alerts: { delivered, failed, dropped } }) =>
+      byLabel("outcome", { delivered, failed, dropped }),
   ),
   sharingMetric(
     "gauge",
@@ -165,9 +157,6 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "counter",
     "holdfast_sharing_syncs_total",
     "Syncs with the store, by outcome (this process)",
-    ({ syncs, failures }) => [
-      [{ outcome: "answered" }, syncs - failures],
-      [{ outcome: "failed" }, failures],
-    ],
+    ({ syncs, failures }) => byLabel("outcome", { answered: syncs - failures, failed: failures }),
   ),
 ];
