@@ -14,16 +14,11 @@ export type HonoSessionOptions = Pick<
 >;
 
 /**
- * Creates a session with the request's execution context. `bookmark` is the replication position of the caller's
- * earlier writes, which the session's reads must see. An unusable bookmark is ignored.
+ * Creates a session with the request's signal and execution context. `bookmark` is the replication position of the
+ * caller's earlier writes, which the session's reads must see. An unusable bookmark is ignored.
  */
-export function sessionOf(
-  db: Holdfast,
-  c: Context,
-  options: HonoSessionOptions,
-  bookmark?: string,
-): Session {
-  return db.requestSession({ ...options, ...contextOf(c) }, bookmark);
+export function sessionOf(db: Holdfast, c: Context, bookmark?: string): Session {
+  return db.requestSession({ signal: c.req.raw.signal, ...contextOf(c) }, bookmark);
 }
 
 /** The request's execution context, if any. Node, Deno and Bun have none, and there Hono's getter throws. */

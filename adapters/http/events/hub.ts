@@ -72,9 +72,7 @@ export class EventHub {
 
 /** Returns the events after `id`. Searches from the end, because most streams are nearly up to date. */
 function newer(buffer: readonly BufferedEvent[], id: number): readonly BufferedEvent[] {
-  let from = buffer.length;
-  while (from > 0 && (buffer[from - 1]?.id ?? 0) > id) from--;
-  return buffer.slice(from);
+  return buffer.slice(buffer.findLastIndex((event) => event.id <= id) + 1);
 }
 
 const NONE: readonly BufferedEvent[] = [];

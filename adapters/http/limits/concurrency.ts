@@ -8,8 +8,8 @@
 /** An acquired slot of a `ConcurrencyLimit`. */
 export interface Slot {
   release(): void;
-  /** Sets the slot to expire `forMs` after `now`. */
-  renew(now: number, forMs: number): void;
+  /** Sets the slot to expire `forMs` after `now`; by default, the time for which it was acquired. */
+  renew(now: number, forMs?: number): void;
 }
 
 /** Tracks the slots in use and their expiry times. */
@@ -29,7 +29,7 @@ export class ConcurrencyLimit {
     this.#expiries.set(key, now + forMs);
     return {
       release: () => void this.#expiries.delete(key),
-      renew: (from, forMore) => void this.#expiries.set(key, from + forMore),
+      renew: (from, forMore = forMs) => void this.#expiries.set(key, from + forMore),
     };
   }
 

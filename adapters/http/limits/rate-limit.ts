@@ -44,13 +44,9 @@ export class RateLimit {
   }
 
   /** Acquires a slot for an event stream, which must renew it regularly. Throws a `Refusal` at `maxEventLines`. */
-  acquireStreamSlot(
-    now: number,
-  ): { readonly renew: (now: number) => void; readonly release: () => void } {
+  acquireStreamSlot(now: number): Slot {
     const slot = this.#streams.acquire(now, STREAM_SLOT_TTL_MS);
-    if (slot !== undefined) {
-      return { renew: (at) => slot.renew(at, STREAM_SLOT_TTL_MS), release: () => slot.release() };
-    }
+    if (slot !== undefined) return slot;
     const message = `${this.#limits.maxEventLines} event streams are open, which is the limit`;
     throw new Refusal("TOO_MANY", message, { retryAfterMs: STREAM_SLOT_TTL_MS });
   }

@@ -19,14 +19,14 @@ export interface FailoverBody {
   readonly timeoutMs?: number;
 }
 
+type FailbackBody = Pick<FailoverBody, "timeoutMs">;
+
 const timeoutMs = z.number().min(1).max(600_000).optional();
 const failoverSchema: z.ZodType<FailoverBody> = exact<FailoverBody>(
   z.strictObject({ from: z.string().min(1), to: z.string().min(1), timeoutMs })
     .openapi("FailoverBody", { example: { from: "a", to: "b" } }),
 );
-const failbackSchema: z.ZodType<Pick<FailoverBody, "timeoutMs">> = exact<
-  Pick<FailoverBody, "timeoutMs">
->(
+const failbackSchema: z.ZodType<FailbackBody> = exact<FailbackBody>(
   z.strictObject({ timeoutMs }).openapi("FailbackBody", { example: { timeoutMs: 30_000 } }),
 );
 const reportSchema: z.ZodType<FailoverReport> = z.looseObject({
@@ -57,7 +57,7 @@ export function addFailover(app: RouteApp, api: HttpApi): void {
     const audited = { caller, action: "failover", target: to } as const;
     return c.json(await withAudit(api, audited, () => db.failover(from, to, options)));
   });
-  serve<Pick<FailoverBody, "timeoutMs">>(app, api, {
+  serve<FailbackBody>(app, api, {
     method: "post",
     path: "/failback",
     scope: "admin",

@@ -64,14 +64,7 @@ async function handleStatement(
   if (method === "query" && acceptsNdjson(c)) {
     const setBookmark = () => setBookmarkHeader(c, session);
     const streamed = optionsOf(body, api.limits.streamMs);
-    return await ndjsonResponse(call, {
-      api,
-      session,
-      body,
-      options: streamed,
-      whole,
-      setBookmark,
-    });
+    return await ndjsonResponse(call, { ...run, body, options: streamed, whole, setBookmark });
   }
   const { result, limit } = await whole(api);
   const [described = result] = await withArrayTypes(run, [result]);
@@ -90,8 +83,7 @@ function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
  * in their database sessions.
  */
 export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Promise<Session> {
-  const signal = c.req.raw.signal;
-  const open = () => Promise.resolve(sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER)));
+  const open = () => Promise.resolve(sessionOf(db, c, c.req.header(BOOKMARK_HEADER)));
   // The current session may be another request's.
   const session = await inRequest(db.scoped(), { hasSettings: false }, exchangeOf([c]), open);
   return session.withDefaults({ ...session.defaults, isolate });

@@ -14,7 +14,6 @@ import { ResponseLimit } from "../results/response-limit.ts";
 import type { LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
-import { formatOf } from "../values/request-values.ts";
 import { type RowSource, rowSourcesOf, type SourceQuery } from "./row-source.ts";
 
 const TYPE = "application/x-ndjson";
@@ -37,10 +36,10 @@ const MAX_HELD_BYTES = 33_554_432;
 
 /** Responds with NDJSON. A failure before the first line produces an ordinary error response. */
 export async function ndjsonResponse(
-  { c, caller, slot: handlerSlot }: RouteRequest<QueryBody>,
+  { c, slot: handlerSlot }: RouteRequest<QueryBody>,
   query: NdjsonQuery,
 ): Promise<Response> {
-  const { api } = query, sources = rowSourcesOf(query, caller);
+  const { api } = query, sources = rowSourcesOf(query);
   const errorChunk = (error: unknown): string => line({ error: toProblem(error).problem });
   const write = async (send: Push, signal: AbortSignal): Promise<void> => {
     // The stream must count towards the limit on concurrent requests, but the handler's slot is released when the
@@ -113,7 +112,7 @@ const MAX_UNSENT_ROWS = 1_000;
  * response begins, and has the status and the bookmark header of an ordinary call.
  */
 async function pushStream(
-  { api, session, body, setBookmark }: NdjsonQuery,
+  { api, session, values, setBookmark }: NdjsonQuery,
   source: RowSource,
   push: Push,
   disconnected: AbortSignal,
@@ -122,7 +121,7 @@ async function pushStream(
   const heldLength = mayWrite ? maxResultBytes : 0, executed = mayWrite ? "no" : "yes";
   const limit = new ResponseLimit(
     { maxRows: 1, maxResultBytes: Math.max(maxResultBytes, MAX_HELD_BYTES) },
-    { isStream: true, values: formatOf(body), ifCancelled: () => executed },
+    { isStream: true, values, ifCancelled: () => executed },
   );
   // Cancels the statement, whose remaining rows would otherwise be read, and prevents a retry.
   const stop = new AbortController();

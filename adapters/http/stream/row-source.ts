@@ -5,20 +5,17 @@
  * @module
  */
 
-import { isHoldfastError, type QueryOptions, type Session } from "../../../mod.ts";
+import { isHoldfastError, type QueryOptions } from "../../../mod.ts";
 import type { QueryBody } from "../../wire/statement.ts";
-import { type Caller, hasScope } from "../access/scope.ts";
-import type { HttpApi } from "../http-api.ts";
+import { hasScope } from "../access/scope.ts";
 import { EXPLAIN_OR_SHOW, keepReadOnly, streamRows, type StreamTerms } from "../read-only/read.ts";
 import { refuseWrite } from "../read-only/refuse.ts";
 import { isNoSessionError, optionsOf, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
-import { isPlainQuery } from "../results/run-statements.ts";
+import { isPlainQuery, type StatementRun } from "../results/run-statements.ts";
 
 /** A statement of a request, and where it runs. */
-export interface SourceQuery {
-  readonly api: HttpApi;
-  readonly session: Session;
+export interface SourceQuery extends StatementRun {
   readonly body: QueryBody;
   readonly options: QueryOptions;
 }
@@ -34,8 +31,8 @@ export interface RowSource {
 }
 
 /** The ways to stream a statement, in the order in which to try them. Throws a `Refusal` if the caller may not run it. */
-export function rowSourcesOf(query: SourceQuery, caller: Caller): RowSource[] {
-  const { api, session, options, body: { statement } } = query;
+export function rowSourcesOf(query: SourceQuery): RowSource[] {
+  const { api, caller, session, options, body: { statement } } = query;
   const checked = hasScope(caller, "write") ? undefined : refuseWrite(statement, api.db.dialect);
   if (api.db.dialect !== "postgres" || EXPLAIN_OR_SHOW.test(statement)) return [];
   if (checked !== undefined || isPlainQuery(api, statement)) return [readSource(query, checked)];

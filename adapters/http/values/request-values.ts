@@ -23,16 +23,12 @@ export interface RequestValues {
 }
 
 /** Runs a query for types. A replica may not know a new one yet. */
-function lookUp(
-  { limits: { timeoutMs } }: HttpApi,
-  session: Session,
-  query: string,
-): Promise<Result<RawRow>> {
+function lookUp({ api, session }: RequestValues, query: string): Promise<Result<RawRow>> {
   return session.query<RawRow>(query, [], {
     raw: true,
     prepare: false,
     readPreference: "primaryPreferred",
-    timeoutMs,
+    timeoutMs: api.limits.timeoutMs,
   });
 }
 
@@ -45,16 +41,16 @@ export function formatOf(
 
 /** The statements with their parameters read in the request's format. Throws a `Refusal` for a malformed one. */
 export async function readParameters(
-  { api, session, values }: RequestValues,
+  run: RequestValues,
   statements: readonly StatementBody[],
 ): Promise<readonly StatementBody[]> {
-  if (values === JSON_FORMAT && api.db.dialect === "mysql") {
+  if (run.values === JSON_FORMAT && run.api.db.dialect === "mysql") {
     return await readMysqlParameters(
       statements,
-      async (query) => (await lookUp(api, session, query)).fields,
+      async (query) => (await lookUp(run, query)).fields,
     );
   }
-  if (values !== TYPED_FORMAT) return statements;
+  if (run.values !== TYPED_FORMAT) return statements;
   return statements.map(({ statement, params = [] }) => ({
     statement,
     params: params.map(typedValue),
@@ -69,7 +65,7 @@ export async function withArrayTypes(
   if (values !== TYPED_FORMAT) return results;
   // Only a client that expects PostgreSQL sends `typed`. It would read MySQL's type numbers as OIDs.
   if (api.db.dialect === "mysql") return results.map((result) => ({ ...result, dialect: "mysql" }));
-  return await api.catalog.describe(results, (query) => lookUp(api, session, query));
+  return await api.catalog.describe(results, (query) => lookUp({ api, session }, query));
 }
 
 function typedValue(given: unknown, index: number): unknown {
