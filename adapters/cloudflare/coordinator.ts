@@ -234,8 +234,7 @@ export class Coordinator {
         );
       }
     }
-    const copyInMs = this.#copier?.dueInMs(this.#state.cluster);
-    if (copyInMs !== undefined) soonest.push(copyInMs);
+    soonest.push(this.#copier?.dueInMs(this.#state.cluster) ?? Infinity);
     const delayMs = Math.min(...soonest);
     return Number.isFinite(delayMs) ? delayMs : undefined;
   }

@@ -26,15 +26,14 @@ const IDLE_TRANSACTION_MS = 30_000;
 /** Creates the connection pool of an endpoint. Throws a `Failure` if the options are invalid or lack the endpoint. */
 export function createEndpointPool(endpoint: string, optionsFor: () => HoldfastOptions): PoolProxy {
   const { settings, endpoints } = resolved(optionsFor);
-  const configured = endpoints.find(({ connector }) => {
-    return isPooled(connector) && connector.endpoint === endpoint;
-  });
-  if (configured === undefined || !isPooled(configured.connector)) {
+  const connectors = endpoints.map(({ connector }) => connector).filter(isPooled);
+  const configured = connectors.find((connector) => connector.endpoint === endpoint);
+  if (configured === undefined) {
     throw misbound(`The pool object's options have no pooled endpoint "${endpoint}"`);
   }
   const { lends, connections, createPoolProxy }:
     & PooledConnector
-    & Partial<ConnectorWithPoolFactory> = configured.connector;
+    & Partial<ConnectorWithPoolFactory> = configured;
   if (createPoolProxy === undefined) {
     throw misbound(
       `The connector of endpoint "${endpoint}" lacks fields of what pooled() returned: copy all of them`,

@@ -98,15 +98,12 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     connections,
     endpoint,
     servedAs: (id) =>
-      endpoint === undefined
-        ? pooled(connector, { ...options, endpoint: id })
-        : pooled(connector, options),
+      pooled(connector, endpoint === undefined ? { ...options, endpoint: id } : options),
     async connect({ waitUntil, signal }): Promise<Connection> {
       if (signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
-      const id = endpoint;
-      if (problems.length > 0 || id === undefined) throw misconfigured(problems);
+      if (problems.length > 0 || endpoint === undefined) throw misconfigured(problems);
       const shard = Math.floor(Math.random() * shards);
-      return new PooledConnection({ endpoint: id, stub: () => stubOf(id, shard), waitUntil });
+      return new PooledConnection({ endpoint, stub: () => stubOf(endpoint, shard), waitUntil });
     },
     async stats(): Promise<readonly PoolStats[]> {
       if (problems.length > 0 || endpoint === undefined) throw misconfigured(problems);

@@ -128,11 +128,8 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
         !isWorthRecording(cluster, after, now, context.rules);
       if (after === cluster || isUnrecorded) {
         if (isFresh) {
-          return answer(after, cluster, {
-            now,
-            rules: paced(context.rules, tripMs),
-            isUnrecorded,
-          });
+          const rules = paced(context.rules, tripMs);
+          return answer(after, cluster, { now, rules, isUnrecorded });
         }
         // The event changed nothing, so no swap will reveal whether the cached value was stale. Read the cell instead.
         present = undefined;

@@ -34,7 +34,7 @@ import type { DenoKvKey } from "./kv.ts";
 import { KvCell } from "./kv-cell.ts";
 import { KvLeases } from "./leases.ts";
 import { type DenoKvSource, KvHandle, openDefault } from "./kv-handle.ts";
-import { Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
+import { fits, Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 export type {
   ClaimAnswer,
@@ -128,7 +128,5 @@ function checkOptions(options: DenoKvStoreOptions): void {
 
 function isPrefix(prefix: unknown): boolean {
   return Array.isArray(prefix) && prefix.length > 0 && prefix.length <= MAX_PARTS &&
-    prefix.every((part: unknown) => {
-      return typeof part === "string" && part !== "" && part.length <= MAX_PART_LENGTH;
-    });
+    prefix.every((part: unknown) => fits(part, { maxLength: MAX_PART_LENGTH }));
 }

@@ -141,15 +141,11 @@ export function durableObject(
 function raceWithCopy(rpc: Promise<Snapshot>, copy: SnapshotCopy): Promise<Snapshot> {
   return new Promise((resolve, reject) => {
     const copied = Promise.all([copy.read(), pause(HEAD_START_MS)]).then(([found]) => {
-      if (found === undefined) return false;
+      if (found === undefined) return;
       resolve({ ...found, nextSyncMs: Math.min(found.nextSyncMs, COPY_TTL_MS) });
-      return true;
-    }, () => false);
-    rpc.then(resolve, (error: Error) => {
-      void copied.then((hasCopy) => {
-        if (!hasCopy) reject(error);
-      });
-    });
+    }, () => {});
+    // If there is a copy, the promise is resolved by then, and the error has no effect.
+    rpc.then(resolve, (error: Error) => void copied.then(() => reject(error)));
   });
 }
 

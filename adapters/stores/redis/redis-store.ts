@@ -80,9 +80,7 @@ export function redisStore(options: RedisStoreOptions): LeasingStore {
       const unchecked = aheadMs === undefined ? [`${now}`] : [];
       const reply = await run("state", "swap", mark, text, `${KEY_TTL_MS}`, ...unchecked);
       const reading = cellValueOf(reply);
-      return reply.done
-        ? { swapped: true, reading: { ...reading, text } }
-        : { swapped: false, reading };
+      return { swapped: reply.done, reading: reply.done ? { ...reading, text } : reading };
     },
   };
 
