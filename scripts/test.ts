@@ -7,6 +7,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { claim } from "../test/support/cluster/leftovers.ts";
+import { identity, makeFolder } from "../test/support/cluster/place.ts";
 import { show } from "./step.ts";
 import { type Report, summarise } from "./summary.ts";
 
@@ -31,6 +33,10 @@ const folder = mkdtempSync(join(tmpdir(), "holdfast-test-"));
 const file = join(folder, "report.json");
 // Hundreds of processes load the same modules: the cache halves the time that each takes to import holdfast's source.
 process.env["NODE_COMPILE_CACHE"] ??= join(folder, "compile-cache");
+// Clusters copy their data folders from here. The folder is removed when this process ends.
+const templates = makeFolder(identity());
+claim(templates);
+process.env["HOLDFAST_TEMPLATES"] = templates;
 const code = await show("vitest", [
   "run",
   "--reporter=default",

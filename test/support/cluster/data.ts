@@ -5,14 +5,25 @@
  */
 
 import { spawn } from "node:child_process";
-import { chmodSync, chownSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { createHash, randomUUID } from "node:crypto";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { copyFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import process from "node:process";
 import { binaries } from "./binaries.ts";
 import pg from "pg";
 import { identity } from "./place.ts";
 import { ordinaryRoleSql, SUPERUSER } from "./roles.ts";
 import { serverEnvironment } from "./server.ts";
+import { renewSystemIdentifier } from "./system-identifier.ts";
 
 /** How people log in. */
 export interface Login {
@@ -62,8 +73,7 @@ function run(program: string, args: readonly string[], cwd: string, input?: stri
   });
 }
 
-/** Makes a fresh data folder; no server runs on it, so it may be copied as it is. */
-export async function initialise(data: string, folder: string, login: Login): Promise<void> {
+async function initdb(data: string, folder: string, login: Login): Promise<void> {
   const args = ["-D", data, "-U", SUPERUSER, "-A", login.auth, "--encoding=UTF8", "--no-locale"];
   args.push("--no-sync", "--wal-segsize=1");
   const secret = join(folder, "password");
@@ -73,6 +83,35 @@ export async function initialise(data: string, folder: string, login: Login): Pr
   }
   await run(binaries().initdb, args, folder);
   rmSync(secret, { force: true });
+}
+
+/** What initdb makes for this login, made once for all processes that share `templates`. */
+async function template(templates: string, folder: string, login: Login): Promise<string> {
+  const key = JSON.stringify([binaries().initdb, login.auth, login.password]);
+  const kept = join(templates, createHash("sha256").update(key).digest("hex"));
+  if (existsSync(kept)) return kept;
+  const fresh = join(templates, randomUUID());
+  await initdb(fresh, folder, login);
+  try {
+    renameSync(fresh, kept);
+  } catch (error) {
+    // Another process was first.
+    if (!existsSync(kept)) throw error;
+  }
+  return kept;
+}
+
+/**
+ * Makes a fresh data folder; no server runs on it, so it may be copied as it is. initdb takes a second of CPU time, so
+ * `npm test` names a folder in `HOLDFAST_TEMPLATES` where its result is kept for the run.
+ */
+export async function initialise(data: string, folder: string, login: Login): Promise<void> {
+  const templates = process.env["HOLDFAST_TEMPLATES"];
+  if (templates === undefined) await initdb(data, folder, login);
+  else {
+    await copyStopped(await template(templates, folder, login), data, folder);
+    renewSystemIdentifier(data);
+  }
   // Before the folder is copied, so that a replica has the role however late it replays.
   const single = ["--single", "-F", "-D", data, "-c", "exit_on_error=on", "postgres"];
   const lines = ordinaryRoleSql(login.user, login.password).map((text) => `${text}\n`);
