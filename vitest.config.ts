@@ -1,5 +1,9 @@
+import { globSync } from "node:fs";
+import { join } from "node:path";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { WORKERS } from "./test/support/cluster/place.ts";
+import { needsOwnProcess } from "./test/support/isolation.ts";
 
 /** Starts the slow suites first. By default small files start last, and these would then run alone for minutes. */
 class LongestFirst extends BaseSequencer {
@@ -22,39 +26,45 @@ const ON_SERVERS: readonly string[] = [
   "test/system/faults/{ambiguous,failover,old-primary}.test.ts",
   "test/adapters/pg/tools/failover.test.ts",
 ];
-/** The core's slower tests on real servers, which only `npm run test:all` runs. */
-const OF_CORE_ON_SERVERS = "test/src/**/{server,pipelining}/*.test.ts";
+/** The core's slower tests, which only `npm run test:all` runs. */
+const SLOW_OF_CORE: readonly string[] = [
+  "test/src/**/{server,pipelining}/*.test.ts",
+  "test/src/pool/overload.test.ts",
+];
 const OF_TOOLS = "test/adapters/pg/tools/**/*.test.ts";
 const OF_DRIZZLE_1 = "test/adapters/drizzle/v1/*.test.ts";
+
+const cwd = import.meta.dirname;
+const others = [
+  ...globSync(SLOW_OF_CORE, { cwd }),
+  ...globSync("test/**/*.test.ts", {
+    cwd,
+    exclude: ["**/node_modules", ...USUAL, ...ON_SERVERS, OF_TOOLS, OF_DRIZZLE_1],
+  }),
+];
+const isolated = others.filter((file) => needsOwnProcess(join(cwd, file)));
+const shared = others.filter((file) => !isolated.includes(file));
 
 const config: ViteUserConfig = defineConfig({
   test: {
     environment: "node",
     setupFiles: ["test/support/setup.ts"],
     pool: "forks",
-    // A test file may start a whole PostgreSQL cluster; CI has two cores.
-    maxWorkers: 2,
+    maxWorkers: WORKERS,
     sequence: { sequencer: LongestFirst },
     // These timeouts only catch hangs. They are not performance requirements.
-    testTimeout: 60_000,
-    hookTimeout: 120_000,
+    testTimeout: 120_000,
+    hookTimeout: 240_000,
     watch: false,
     projects: [
       // No isolation: starting a worker per file would take longer than running most of these files.
       {
         extends: true,
-        test: { name: "core", include: [...USUAL], exclude: [OF_CORE_ON_SERVERS], isolate: false },
+        test: { name: "core", include: [...USUAL], exclude: [...SLOW_OF_CORE], isolate: false },
       },
-      { extends: true, test: { name: "core-on-servers", include: [OF_CORE_ON_SERVERS] } },
       { extends: true, test: { name: "servers", include: [...ON_SERVERS] } },
-      {
-        extends: true,
-        test: {
-          name: "more",
-          include: ["test/**/*.test.ts"],
-          exclude: ["**/node_modules/**", ...USUAL, ...ON_SERVERS, OF_TOOLS, OF_DRIZZLE_1],
-        },
-      },
+      { extends: true, test: { name: "isolated", include: isolated } },
+      { extends: true, test: { name: "shared", include: shared, isolate: false } },
       {
         extends: true,
         resolve: { alias: { "drizzle-orm": "drizzle-orm-1" } },

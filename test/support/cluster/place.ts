@@ -75,14 +75,20 @@ export function makeFolder(who: Identity, onDisk: boolean = false): string {
   return folder;
 }
 
+/** How many test files run at once. CI has two cores, but tests on real servers spend much of their time waiting. */
+export const WORKERS = 3;
+
 /**
- * The ports of one of vitest's two workers, in random order. None is repeated before all are used, because tests rely on
+ * The ports of one of vitest's workers, in random order. None is repeated before all are used, because tests rely on
  * a port staying closed: that of a killed node, or one that is to refuse connections. For the same reason they lie below
  * the kernel's ephemeral range (32768 on Linux, 49152 on macOS).
  */
 export function* portsOf(worker: number): Generator<number, never> {
   for (;;) {
-    const left = Array.from({ length: 6_000 }, (_, i) => 20_000 + 2 * i + worker % 2);
+    const left = Array.from(
+      { length: 12_000 / WORKERS },
+      (_, i) => 20_000 + WORKERS * i + worker % WORKERS,
+    );
     while (left.length > 0) yield* left.splice(Math.floor(Math.random() * left.length), 1);
   }
 }
