@@ -51,7 +51,7 @@ async function must(command: string, args: readonly string[], cwd: string): Prom
   throw new Error(`${command} ${args.join(" ")}: ${ended.stderr}${ended.stdout}`);
 }
 
-/** The package, packed once for all test files of a run: the others wait for the first. */
+/** The package, packed and installed once for all test files of a run: the others wait for the first. */
 async function pack(): Promise<Packed> {
   const shared = join(ROOT, ".tmp", `packed-${process.ppid}`);
   const done = join(shared, "packed.json");
@@ -91,6 +91,8 @@ export async function publishedModules(): Promise<string> {
 
 interface Packed {
   readonly file: string;
+  /** An otherwise empty project in which it is installed. Tests get copies. */
+  readonly project: string;
   readonly files: readonly string[];
 }
 
@@ -108,7 +110,13 @@ async function packInto(stage: string): Promise<Packed> {
   writeFileSync(manifest, published(readFileSync(manifest, "utf8")));
   const told = await must("npm", ["pack", "--json", "--ignore-scripts", "--offline"], stage);
   const [{ filename, files }] = JSON.parse(told) as [Pack]; // npm's own format
-  return { file: join(stage, filename), files: files.map(({ path }) => path) };
+  const [file, project] = [join(stage, filename), join(stage, "project")];
+  mkdirSync(project);
+  writeFileSync(join(project, "package.json"), `{ "private": true, "type": "module" }`);
+  const quietly = ["--offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+  // With the user's cache, npm spends seconds on reading about every version of the optional peers.
+  await must("npm", ["install", ...quietly, `--cache=${join(stage, "cache")}`, file], project);
+  return { file, project, files: files.map(({ path }) => path) };
 }
 
 /** Links packages of this repository into a project's `node_modules`. */
@@ -127,10 +135,8 @@ export function linkPackages(folder: string, names: readonly string[]): void {
 export async function installPacked(beside: readonly string[]): Promise<PackedProject> {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-package-"));
   try {
-    const { file, files } = await pack();
-    writeFileSync(join(folder, "package.json"), `{ "private": true, "type": "module" }`);
-    const quietly = ["--offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-    await must("npm", ["install", ...quietly, file], folder);
+    const { file, files, project } = await pack();
+    cpSync(project, folder, { recursive: true, verbatimSymlinks: true });
     linkPackages(folder, beside);
     return {
       folder,
