@@ -56,7 +56,7 @@ test.skipIf(missing).each([2, 1])(
       phase: "firing",
       says: expect.stringMatching(
         new RegExp(
-          `"${restored.name}".*timeline 2.*"${primary.name}", of 1.*lacks \\d+ transactions`,
+          `"${restored.name}".*timeline 2.*"${primary.name}", of 1.*lacks (1 transaction|\\d+ transactions) `,
         ),
       ),
     });
