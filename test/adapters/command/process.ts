@@ -56,10 +56,10 @@ export function startInTerminal(args: readonly string[], env: Environment = {}):
   return follow(spawn("script", ["-qec", command, "/dev/null"], { env: { ...clean(), ...env } }));
 }
 
-/** Nothing of who runs the tests. */
+/** Nothing of who runs the tests. Without the cache, each start strips the types of every module again. */
 function clean(): Record<string, string> {
-  const { PATH = "", HOME = "" } = process.env;
-  return { PATH, HOME, TERM: "xterm" };
+  const { PATH = "", HOME = "", NODE_COMPILE_CACHE } = process.env;
+  return { PATH, HOME, TERM: "xterm", ...NODE_COMPILE_CACHE ? { NODE_COMPILE_CACHE } : {} };
 }
 
 /** Collects a process's output. */

@@ -40,6 +40,12 @@ describe.skipIf(missing)(`startCluster() ${missing ?? ""}`, { timeout: 60_000 },
     }
   });
 
+  test("each cluster is a database system of its own", async () => {
+    await using other = await startCluster({ replicas: 0 });
+    const text = "select system_identifier::text from pg_control_system()";
+    expect(await other.primary.query(text)).not.toEqual(await cluster.primary.query(text));
+  });
+
   test("a standby rejects writes with 25006", async () => {
     const write = replica(cluster, 0).query("insert into t values (2)");
     await expect(write).rejects.toMatchObject({ code: "25006" });
