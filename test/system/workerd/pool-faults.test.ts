@@ -137,7 +137,7 @@ describe.skipIf(missing)(`pooled() under faults ${missing ?? ""}`, () => {
 
   test("a pool object that dies under load does not open a healthy endpoint's circuit", async () => {
     await cluster.primary.query("create table if not exists ledger (n int)");
-    const text = "insert into ledger select $1::int from pg_sleep(0.05)";
+    const text = "insert into ledger select $1::int from pg_sleep(0.5)";
     const writing = Array.from(
       { length: 8 },
       (_, n) => order({ do: "query", text, params: [-1 - n] }),
@@ -147,6 +147,7 @@ describe.skipIf(missing)(`pooled() under faults ${missing ?? ""}`, () => {
     const told = await Promise.all(writing);
     expect(told.some(({ error }) => error?.["executed"] === "unknown")).toBe(true);
     for (let i = 0; i < 8; i++) expect(await order(ONE)).toMatchObject(DONE);
+    await until(async () => await underWay() === 0, { what: "the abandoned writes to end" });
   });
 
   test("after any crash, acknowledged writes exist once and unexecuted writes do not exist", async () => {
