@@ -5,13 +5,19 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { WORKERS } from "./test/support/cluster/place.ts";
 import { needsOwnProcess } from "./test/support/isolation.ts";
 
-/** Starts the slow suites first. By default small files start last, and these would then run alone for minutes. */
+const LONG =
+  /\/test\/(system\/(soak|matrix|faults|chaos|platforms|simulation)|package\/(docs|examples|next))\//;
+
+/**
+ * Starts each project's slow suites first. By default small files start last, and these would then run alone for
+ * minutes. A project's files stay together, because a worker is only reused within a project.
+ */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    const isLong = ({ moduleId }: TestSpecification): boolean =>
-      /\/test\/system\/(soak|matrix|faults|chaos|platforms)\//.test(moduleId);
-    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
+    const rank = ({ moduleId }: TestSpecification): number => LONG.test(moduleId) ? 0 : 1;
+    return (await super.sort(files)).toSorted((a, b) =>
+      a.project.name.localeCompare(b.project.name) || rank(a) - rank(b)
+    );
   }
 }
 
