@@ -16,6 +16,8 @@ const PROCESS_WIDE: readonly RegExp[] = [
   // Mocks, fake timers and spies. holdfast prints some warnings only once in a process.
   /\bvi\.(?!fn\b|waitFor\b|waitUntil\b)/,
   /\bglobalThis\b|\.prototype, |\bconsole\.\w+ = /,
+  // It replaces the global Request and Response.
+  /"@hono\/node-server"/,
   // The variable for miniflare is set anew for every Worker.
   /\bprocess\.env\[(?!"MINIFLARE_)[^\]]*\] \S*(?<![=!])= |(?:delete |assign\()process\.env|\bprocess\.chdir\b/,
   /\b(?:neonConfig|setTypeParser|setGlobal\w+|pg\.defaults)\b/,

@@ -129,6 +129,8 @@ function send(response: ServerResponse, { status, headers = {}, body }: Answered
 /** Starts a double of a Neon endpoint over the server at `upstreamPort`. */
 export async function startDouble(upstreamPort: number): Promise<Double> {
   const server = createServer();
+  // Only the client closes idle connections: on a busy machine the server would close one as it is reused.
+  server.keepAliveTimeout = 0;
   await new Promise<void>((resolve) => void server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
   const double = new Double(server, port, upstreamPort);

@@ -68,6 +68,8 @@ export async function startFar(over: Cluster | Connector): Promise<Far> {
     return app.fetch(request);
   });
   const server: Server = createServer((request, response) => void listener(request, response));
+  // Only the client closes idle connections: on a busy machine the server would close one as it is reused.
+  server.keepAliveTimeout = 0;
   await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
   const close = async (): Promise<void> => {
     server.closeAllConnections();

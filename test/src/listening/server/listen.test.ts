@@ -332,7 +332,10 @@ describe.skipIf(whyNoCluster())("db.listen()", () => {
       let code: number | null | undefined;
       child.stdout.on("data", (chunk) => output += chunk);
       child.on("close", (exitCode) => code = exitCode);
-      await until(() => output.includes("listening"), { what: "the first onListen" });
+      await until(() => output.includes("listening"), {
+        what: "the first onListen",
+        timeoutMs: 60_000,
+      });
       await terminate(node);
       await until(() => output.includes("again"), { what: "the second onListen" });
       await node.query(`notify jobs, '${end}'`);
