@@ -1,5 +1,6 @@
 import { globSync } from "node:fs";
 import { join } from "node:path";
+import process from "node:process";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { WORKERS } from "./test/support/cluster/place.ts";
@@ -40,12 +41,17 @@ const SLOW_OF_CORE: readonly string[] = [
 const OF_TOOLS = "test/adapters/pg/tools/**/*.test.ts";
 const OF_DRIZZLE_1 = "test/adapters/drizzle/v1/*.test.ts";
 
+/** Minutes of CPU time, which CI saves. `fleet.test.ts` checks the same invariants with up to 1,000 isolates. */
+const LEFT_OUT = process.env["LARGE_FLEET"] === "0"
+  ? ["test/system/simulation/fleet/large.test.ts"]
+  : [];
+
 const cwd = import.meta.dirname;
 const others = [
   ...globSync(SLOW_OF_CORE, { cwd }),
   ...globSync("test/**/*.test.ts", {
     cwd,
-    exclude: ["**/node_modules", ...USUAL, ...ON_SERVERS, OF_TOOLS, OF_DRIZZLE_1],
+    exclude: ["**/node_modules", ...USUAL, ...ON_SERVERS, OF_TOOLS, OF_DRIZZLE_1, ...LEFT_OUT],
   }),
 ];
 const isolated = others.filter((file) => needsOwnProcess(join(cwd, file)));

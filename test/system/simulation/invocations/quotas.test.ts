@@ -14,7 +14,10 @@ const DAYS: readonly (Day & { readonly hours: number })[] = [
   { clients: "fresh", store: "deno-kv", replica: "refusing", hours: 1 },
 ];
 
-test.each(DAYS)(
+/** CI leaves out the longest days. */
+const MAX_HOURS = Number(process.env["QUOTA_HOURS"] ?? Infinity);
+
+test.each(DAYS.filter(({ hours }) => hours <= MAX_HOURS))(
   "$clients isolates with the store $store and a $replica replica use at most a quarter of each quota",
   async (day) => {
     const { failed, used } = await playDay(day, day.hours, 1);
