@@ -27,11 +27,7 @@ export async function readJson(
   try {
     return parseExactly(text);
   } catch {
-    const isCompressed = !["", "identity"].includes(request.headers.get("content-encoding") ?? "");
-    const message = isCompressed
-      ? "The body is compressed: send it uncompressed"
-      : "The body is not valid JSON";
-    throw new Refusal("MALFORMED", message);
+    throw new Refusal("MALFORMED", "The body is not valid JSON");
   }
 }
 

@@ -75,6 +75,8 @@ describe.skipIf(missing)(`Server details in an error ${missing ?? ""}`, () => {
       return error.code === "CIRCUIT_OPEN" ? error : undefined;
     };
     const error = await until(told, { what: "an open circuit" });
-    expect(error.message).toMatch(/a \(primary at [\d.]+:\d+: The server refused the connection\)/);
+    expect(error.message).toMatch(
+      /a \(primary at [\d.]+:\d+, circuit open: The server refused the connection\)/,
+    );
   });
 });
