@@ -45,11 +45,9 @@ export function readSession(options: SessionOptions): ReadSession {
     // made when an endpoint fails, which would be too late to report it.
     waitUntil(Promise.resolve());
   } catch (cause) {
-    const message = messageOf(cause);
+    const message = messageOf(cause).slice(0, MAX_QUOTED_LENGTH);
     throw new UsageError(
-      `waitUntil does not work as it was given (${
-        message.slice(0, MAX_QUOTED_LENGTH)
-      }). Give the context itself, ` +
+      `waitUntil does not work as it was given (${message}). Give the context itself, ` +
         "db.session({ ctx }), or wrap the call: db.session({ waitUntil: (work) => ctx.waitUntil(work) })",
       { cause },
     );

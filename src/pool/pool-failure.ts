@@ -64,7 +64,8 @@ export function noResponse(message: string): Failure {
   return networkFailure("sent", message, "SILENT");
 }
 
-function networkFailure(phase: FailurePhase, message: string, code?: string): Failure {
+/** A failure that leaves the connection broken. */
+export function networkFailure(phase: FailurePhase, message: string, code?: string): Failure {
   const facts = { origin: "network", phase, code, message, connection: "broken" };
   return new Failure(facts as FailureFacts);
 }

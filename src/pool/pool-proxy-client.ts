@@ -9,7 +9,7 @@
 import { isCold } from "./rules/permits.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Role } from "../model/endpoint.ts";
-import { Failure } from "../model/failure.ts";
+import type { Failure } from "../model/failure.ts";
 import type { Answer, Row } from "../model/result.ts";
 import type { Connection, RunOptions } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
@@ -18,6 +18,7 @@ import {
   ACQUIRE_TIMEOUT,
   asFailure,
   clientFailure,
+  networkFailure,
   noFirstConnection,
   usageOf,
 } from "./pool-failure.ts";
@@ -198,13 +199,7 @@ export class PoolProxyClient extends LeaseHolder {
 
   #finish(code: string, message: string): void {
     if (this.#end !== undefined) return;
-    this.#end = new Failure({
-      origin: "network",
-      phase: "connecting",
-      code,
-      message,
-      connection: "broken",
-    });
+    this.#end = networkFailure("connecting", message, code);
     cancelAll(this.#cancels);
     this.destroy(this.#isBusy ? "abandoned" : "transaction lost");
   }

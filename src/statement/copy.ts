@@ -20,14 +20,8 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
   if (!toClient) {
     // The query is not examined, because only a superuser's runs at all. A WHERE is.
     const leavesState = isQuery || inspect({ ...span, from: at }, rules).finding.leavesState;
-    return {
-      ...classified(
-        "write",
-        "copy",
-        wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server",
-      ),
-      leavesState,
-    };
+    const because = wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server";
+    return { ...classified("write", "copy", because), leavesState };
   }
   if (!isQuery) return classified("read", "copy", "");
   let first = source;

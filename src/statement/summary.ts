@@ -5,7 +5,7 @@
  */
 
 import type { Dialect } from "../model/statement.ts";
-import { isMark, isName, isWord, type Span, type Token, wordAt } from "./span.ts";
+import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
 import { splitStatements } from "./statements.ts";
 import { tokenize } from "./lexer.ts";
 import { isWriteVerb } from "./keywords.ts";
@@ -124,11 +124,7 @@ function nameAt(span: Span, from: number, text: string): string | undefined {
   if (at >= span.to || first === undefined || !isName(first) || isWord(first, "select")) {
     return undefined;
   }
-  let last: Token = first;
-  while (isMark(span.tokens[at + 1], ".") && isName(span.tokens[at + 2])) {
-    last = span.tokens[at + 2] ?? last;
-    at += 2;
-  }
+  while (isMark(span.tokens[at + 1], ".") && isName(span.tokens[at + 2])) at += 2;
   const isCall = isMark(span.tokens[at + 1], "(") && /^(?:from|join)$/.test(wordAt(span, from - 1));
-  return isCall ? undefined : text.slice(first.start, last.end);
+  return isCall ? undefined : text.slice(first.start, span.tokens[at]?.end);
 }
