@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { UsageError } from "../../src/errors.ts";
-import { flawOf } from "../../src/model/parameter-rule.ts";
+import { flawOf } from "../../src/model/values/parameter-rule.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import { sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
 import { isSqlFragment, render } from "../../src/statement/tag/fragment.ts";

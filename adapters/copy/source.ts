@@ -6,7 +6,7 @@
 
 import type { Readable } from "node:stream";
 import { AbortedError, UsageError } from "../../src/errors.ts";
-import { flawOf } from "../../src/model/parameter-rule.ts";
+import { flawOf } from "../../src/model/values/parameter-rule.ts";
 import type { Activity } from "../../src/streaming/activity.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
 import { type CopyIn, MAX_DATA_BYTES } from "./copy-in.ts";

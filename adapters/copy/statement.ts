@@ -8,7 +8,7 @@ import { UsageError } from "../../src/errors.ts";
 import { readSql, type Sql } from "../../src/options/statement.ts";
 import { type Plan, planFor } from "../../src/statement/statement-cache.ts";
 import type { TransferHost } from "../../src/streaming/host.ts";
-import { copyDirections } from "../../src/statement/copy.ts";
+import { copyDirections } from "../../src/statement/intent/copy.ts";
 
 /** Where the data of a COPY comes from, or goes to. */
 export type Direction = "from stdin" | "to stdout";

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { jsonOf } from "../../src/model/parameter-rule.ts";
+import { jsonOf } from "../../src/model/values/parameter-rule.ts";
 import type { ValueFormat } from "../../src/model/result.ts";
 import { writeArray } from "../postgres/types/arrays.ts";
 import { dateText } from "../postgres/types/date-texts.ts";
@@ -20,7 +20,7 @@ import {
   TIMESTAMPTZ,
 } from "../postgres/types/type-oids.ts";
 import { hexOf, parameterText } from "../postgres/types/value-text.ts";
-import { packColumn } from "../../src/model/packed-column.ts";
+import { packColumn } from "../../src/model/values/packed-column.ts";
 import { bytesOfHex, isHexText } from "../wire/hex.ts";
 import { parseJson } from "../wire/exact-json.ts";
 

@@ -20,7 +20,7 @@ import { isReplacedPrimary } from "../transactions/pinned-statement.ts";
 import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-errors.ts";
 import type { ListeningScope } from "./state.ts";
 import { sendText } from "../pool/send.ts";
-import { quoteName } from "../model/spelling.ts";
+import { quoteName } from "../model/values/spelling.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 
 /** The time between two heartbeats where `probe.intervalMs` is 0: that option's default. */

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { quoteName } from "./spelling.ts";
+import { quoteName } from "./values/spelling.ts";
 
 /** Checked, and as texts. Plain data. */
 export interface SessionSettings {

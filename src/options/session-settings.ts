@@ -17,7 +17,7 @@ import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
 import { Inspector } from "../ports/inspector.ts";
-import { foldName, quoteName } from "../model/spelling.ts";
+import { foldName, quoteName } from "../model/values/spelling.ts";
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { isPackedColumn } from "../model/packed-column.ts";
+import { isPackedColumn } from "../model/values/packed-column.ts";
 import { quietly } from "../model/quietly.ts";
-import { hexOf } from "../model/spelling.ts";
-import { hasDateTag } from "../model/parameter-rule.ts";
+import { hexOf } from "../model/values/spelling.ts";
+import { hasDateTag } from "../model/values/parameter-rule.ts";
 
 /** The depth to which the values of objects and arrays are searched. */
 const MAX_DEPTH = 5;

@@ -8,7 +8,7 @@
 import type { Failure } from "../model/failure.ts";
 import { lazy } from "../model/lazy.ts";
 import { findValues } from "./parameter-text.ts";
-import { foldName } from "../model/spelling.ts";
+import { foldName } from "../model/values/spelling.ts";
 
 /** The longest foreign text that is returned. A longer message is a dump. */
 export const MAX_TEXT = 4_096;

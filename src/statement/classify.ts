@@ -7,11 +7,11 @@
 import type { Classification, Dialect } from "../model/statement.ts";
 import { add, outranks } from "./finding.ts";
 import { readList } from "./functions/function-rules.ts";
-import { readStatement } from "./intent.ts";
+import { readStatement } from "./intent/intent.ts";
 import { scan, scanEscaped, type Scanned } from "./lists.ts";
 import { splitStatements } from "./statements.ts";
 import type { Span } from "./span.ts";
-import { notUnderstood, type StatementFinding } from "./verbs.ts";
+import { notUnderstood, type StatementFinding } from "./intent/verbs.ts";
 
 /** The options of `classify`. */
 export interface ClassifyOptions {

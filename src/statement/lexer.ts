@@ -22,7 +22,7 @@ import {
   type StringRule,
 } from "./literals.ts";
 import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
-import { foldName } from "../model/spelling.ts";
+import { foldName } from "../model/values/spelling.ts";
 
 /** `1`, `1.5e-3`, `.5`, `0x1F`, `1_000`. Of `1..2` it is the first digit. */
 const NUMBER = /0[xob][\da-f_]*|[\d_]*(?:\.(?!\.)[\d_]*)?(?:e[+-]?\d[\d_]*)?/iy;

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { nonValueOf } from "../../../src/model/parameter-rule.ts";
+import { nonValueOf } from "../../../src/model/values/parameter-rule.ts";
 import { ExactNumber } from "../../wire/exact-json.ts";
 
 /** Values nested deeper than this are refused, which also stops the recursion on circular values. */

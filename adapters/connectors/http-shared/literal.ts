@@ -8,7 +8,13 @@
  * @module
  */
 
-import { flawless, flawOf, hasMethod, jsonOf, kindOf } from "../../../src/model/parameter-rule.ts";
+import {
+  flawless,
+  flawOf,
+  hasMethod,
+  jsonOf,
+  kindOf,
+} from "../../../src/model/values/parameter-rule.ts";
 import { ExactNumber } from "../../wire/exact-json.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { isDate } from "../../postgres/types/is-date.ts";

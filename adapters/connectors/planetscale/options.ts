@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasMethod } from "../../../src/model/parameter-rule.ts";
+import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { Format } from "../http-shared/interpolate.ts";
 import type { PlanetscaleCast } from "./values.ts";

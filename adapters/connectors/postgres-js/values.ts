@@ -8,8 +8,8 @@
 
 import type postgres from "postgres";
 import type { Failure } from "../../../src/model/failure.ts";
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
-import { hasMethod } from "../../../src/model/parameter-rule.ts";
+import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
+import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import type {
   Answer,
   Field,

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasMethod, jsonOf } from "../../../src/model/parameter-rule.ts";
+import { hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import { wordsIn } from "../../../src/statement/lexer.ts";
 import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
@@ -12,7 +12,7 @@ import { documentText } from "../../postgres/types/codecs.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
 import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
 import type { TypedParameter } from "../../wire/typed-values.ts";
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
+import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 
 /** `texts` are the parameters as they are encoded without a type. `hasZone`: the option `timestamp` is set. */
 export function typedParameters(

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { foldName, quoteName } from "../../../src/model/spelling.ts";
+import { foldName, quoteName } from "../../../src/model/values/spelling.ts";
 
 /** The standbys that must confirm a commit. A `count` of 0 means asynchronous replication. */
 export interface Quorum {

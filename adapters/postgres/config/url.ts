@@ -9,7 +9,7 @@ import { meaningOf, readConnectionString } from "./connection-string.ts";
 import type { Conninfo } from "./conninfo.ts";
 import type { EnvironmentDefault } from "./environment.ts";
 import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
-import { quoteName } from "../../../src/model/spelling.ts";
+import { quoteName } from "../../../src/model/values/spelling.ts";
 
 const SESSION_TYPES = [
   "any",

@@ -5,7 +5,7 @@
  */
 
 import type { Failure } from "../../../src/model/failure.ts";
-import { flawOf, LONE_SURROGATE } from "../../../src/model/parameter-rule.ts";
+import { flawOf, LONE_SURROGATE } from "../../../src/model/values/parameter-rule.ts";
 import { clientFailure } from "./failure.ts";
 
 /** Returns a `Failure` if the text contains a NUL or invalid Unicode. */

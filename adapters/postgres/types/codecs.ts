@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasMethod, jsonOf, kindOf } from "../../../src/model/parameter-rule.ts";
+import { hasMethod, jsonOf, kindOf } from "../../../src/model/values/parameter-rule.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
 import { readArray, writeArray } from "./arrays.ts";
 import { isoText, type OutputSettings } from "./date-styles.ts";

@@ -5,8 +5,8 @@
  * @module
  */
 
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
-import { hasMethod } from "../../../src/model/parameter-rule.ts";
+import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
+import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import { writeArray } from "./arrays.ts";
 import type { Codec } from "./codecs.ts";
 import { isJsDateText } from "./date-texts.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasDateTag } from "../../../src/model/parameter-rule.ts";
+import { hasDateTag } from "../../../src/model/values/parameter-rule.ts";
 
 /**
  * Whether the value is a `Date`, even from another realm. Under Jest, dates from `structuredClone` or `fs.stat` fail

@@ -5,7 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
+import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
+import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 import { writeArray } from "./arrays.ts";
 import { isDate } from "./is-date.ts";
 import { hexOf, parameterText, withToPostgres } from "./value-text.ts";

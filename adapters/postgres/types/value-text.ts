@@ -4,7 +4,7 @@
  * @module
  */
 
-import { flawless, hasMethod, jsonOf } from "../../../src/model/parameter-rule.ts";
+import { flawless, hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import { hexOf } from "../../wire/hex.ts";
 import { writeArray } from "./arrays.ts";
 import { writeInstant } from "./dates.ts";

@@ -5,8 +5,8 @@
  * @module
  */
 
-import { hexOf } from "../../model/spelling.ts";
-import { hasDateTag } from "../../model/parameter-rule.ts";
+import { hexOf } from "../../model/values/spelling.ts";
+import { hasDateTag } from "../../model/values/parameter-rule.ts";
 
 /** A deeper value has a circular reference, or is not worth storing (our choice). */
 const MAX_DEPTH = 100;

@@ -5,7 +5,7 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
-import { quoteName } from "../../model/spelling.ts";
+import { quoteName } from "../../model/values/spelling.ts";
 
 /** The default name of the table. */
 export const TOKEN_TABLE = "holdfast_token";

@@ -5,7 +5,7 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
-import { inspect } from "../contents.ts";
+import { inspect } from "../intent/contents.ts";
 import { effectOf } from "../functions/effects.ts";
 import { NONE } from "../functions/function-rules.ts";
 import { isMark, type Span, wordAt } from "../span.ts";

@@ -12,7 +12,7 @@ import { stateOf } from "../functions/effects.ts";
 import { createsTemporary, isHeld, queryIn, selectsIntoTemporary } from "./clauses.ts";
 import { mayWrite } from "./may-write.ts";
 import { readMysqlSet, readMysqlVariables } from "./mysql-variables.ts";
-import { namesTable } from "../sources.ts";
+import { namesTable } from "../intent/sources.ts";
 import { isOwnSequence, isTemporarySlot } from "../functions/session-arguments.ts";
 import { afterParenthesis, isMark, isName, isWord, type Span, wordAt } from "../span.ts";
 import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";

@@ -1,7 +1,7 @@
 /**
  * An insert of more values than PostgreSQL takes parameters, as one `insert … select`.
  *
- * Each column is sent as one parameter (`model/packed-column.ts`). `json_populate_record` gives each text to the input
+ * Each column is sent as one parameter (`model/values/packed-column.ts`). `json_populate_record` gives each text to the input
  * function of its column's type, as the server does with a parameter. `unnest` cannot replace it: there are no arrays of
  * arrays.
  *
@@ -9,8 +9,8 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { packColumn } from "../../model/packed-column.ts";
-import { hasMethod } from "../../model/parameter-rule.ts";
+import { packColumn } from "../../model/values/packed-column.ts";
+import { hasMethod } from "../../model/values/parameter-rule.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord } from "../span.ts";
 import { EMPTY, identifier, join, raw } from "./compose.ts";

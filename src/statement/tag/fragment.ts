@@ -5,10 +5,10 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { FRAGMENT } from "../../model/parameter-rule.ts";
+import { FRAGMENT } from "../../model/values/parameter-rule.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
-import { quoteName } from "../../model/spelling.ts";
+import { quoteName } from "../../model/values/spelling.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
 export interface SqlFragment {

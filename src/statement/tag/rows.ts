@@ -5,7 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { jsonOf } from "../../model/parameter-rule.ts";
+import { jsonOf } from "../../model/values/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
 import { identifier, join, raw } from "./compose.ts";
 import {

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { packColumn } from "../../../src/model/packed-column.ts";
+import { packColumn } from "../../../src/model/values/packed-column.ts";
 import { Failure, type ServerReport } from "../../../src/model/failure.ts";
 import { MAX_TEXT, redact as redactFailure } from "../../../src/outcomes/redact.ts";
 

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { isPackedColumn } from "../../../../src/model/packed-column.ts";
-import { jsonOf } from "../../../../src/model/parameter-rule.ts";
+import { isPackedColumn } from "../../../../src/model/values/packed-column.ts";
+import { jsonOf } from "../../../../src/model/values/parameter-rule.ts";
 import type { UntypedEncoder } from "../../types/untyped-parameters.ts";
 import { bytesIn } from "../../types/value-text.ts";
 import { withListChecks } from "./in-lists.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Dialect } from "./statement.ts";
+import type { Dialect } from "../statement.ts";
 
 /** A name as a quoted identifier. */
 export function quoteName(name: string, dialect: Dialect = "postgres"): string {

@@ -5,8 +5,8 @@
  */
 
 import { inspect, type Rules } from "./contents.ts";
-import { beginsQuery } from "./keywords.ts";
-import { afterParenthesis, isMark, isName, type Span, wordAt } from "./span.ts";
+import { beginsQuery } from "../keywords.ts";
+import { afterParenthesis, isMark, isName, type Span, wordAt } from "../span.ts";
 import { classified, type StatementFinding } from "./verbs.ts";
 
 /** Classifies an EXPLAIN; `readStatement` classifies the explained statement. */

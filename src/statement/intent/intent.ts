@@ -4,13 +4,13 @@
  * @module
  */
 
-import type { QueryType } from "../model/statement.ts";
+import type { QueryType } from "../../model/statement.ts";
 import { inspect, type Rules } from "./contents.ts";
-import { writing } from "./finding.ts";
+import { writing } from "../finding.ts";
 import { readCopy } from "./copy.ts";
 import { readExplain } from "./explain.ts";
-import { isMark, type Span, wordAt } from "./span.ts";
-import { evaluatedIn, isHeld, mayCreateTemporary, writesSettings } from "./session/clauses.ts";
+import { isMark, type Span, wordAt } from "../span.ts";
+import { evaluatedIn, isHeld, mayCreateTemporary, writesSettings } from "../session/clauses.ts";
 import {
   classified,
   notUnderstood,
@@ -18,7 +18,7 @@ import {
   type StatementFinding,
   TRANSACTION,
 } from "./verbs.ts";
-import { beginsQuery, isWriteVerb } from "./keywords.ts";
+import { beginsQuery, isWriteVerb } from "../keywords.ts";
 
 /** Classifies one statement. Never throws: a statement that it does not understand is `unknown`. */
 export function readStatement(span: Span, rules: Rules): StatementFinding {

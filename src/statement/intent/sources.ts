@@ -12,9 +12,9 @@
  * @module
  */
 
-import { type Finding, READS } from "./finding.ts";
-import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
-import { beginsQuery } from "./keywords.ts";
+import { type Finding, READS } from "../finding.ts";
+import { isMark, isName, isWord, type Span, wordAt } from "../span.ts";
+import { beginsQuery } from "../keywords.ts";
 
 /** One pair of parentheses, or the statement itself. */
 interface Scope {

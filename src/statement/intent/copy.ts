@@ -5,11 +5,11 @@
  */
 
 import { inspect, type Rules } from "./contents.ts";
-import { afterParenthesis, isMark, type Span, wordAt } from "./span.ts";
-import { scan } from "./lists.ts";
-import { splitStatements } from "./statements.ts";
+import { afterParenthesis, isMark, type Span, wordAt } from "../span.ts";
+import { scan } from "../lists.ts";
+import { splitStatements } from "../statements.ts";
 import { classified, type StatementFinding } from "./verbs.ts";
-import { beginsQuery } from "./keywords.ts";
+import { beginsQuery } from "../keywords.ts";
 
 /** Classifies PostgreSQL's `COPY table (columns) | (query) TO | FROM …`. */
 export function readCopy(span: Span, rules: Rules): StatementFinding {

@@ -6,14 +6,14 @@
  * @module
  */
 
-import type { Dialect } from "../model/statement.ts";
-import { add, CALLS_UNKNOWN, type Finding, READS, session, writing } from "./finding.ts";
-import { findEffect, isListed, type Listed } from "./functions/function-rules.ts";
-import { isCall, isReserved } from "./functions/calls.ts";
-import { isLocal } from "./functions/session-arguments.ts";
-import { isKnown } from "./functions/known-functions.ts";
-import { beginsQuery } from "./keywords.ts";
-import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
+import type { Dialect } from "../../model/statement.ts";
+import { add, CALLS_UNKNOWN, type Finding, READS, session, writing } from "../finding.ts";
+import { findEffect, isListed, type Listed } from "../functions/function-rules.ts";
+import { isCall, isReserved } from "../functions/calls.ts";
+import { isLocal } from "../functions/session-arguments.ts";
+import { isKnown } from "../functions/known-functions.ts";
+import { beginsQuery } from "../keywords.ts";
+import { isMark, isName, isWord, type Span, wordAt } from "../span.ts";
 import {
   addUnknownCall,
   closeScope,
@@ -22,7 +22,7 @@ import {
   readSource,
   startSources,
 } from "./sources.ts";
-import { selectsIntoTemporary } from "./session/clauses.ts";
+import { selectsIntoTemporary } from "../session/clauses.ts";
 
 /** What the caller says about the text: its dialect, and the caller's own functions. */
 export interface Rules {

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { lazy } from "../model/lazy.ts";
-import type { Dialect, Intent, QueryType } from "../model/statement.ts";
-import type { Finding } from "./finding.ts";
-import { byWord, type WordRow } from "./word-table.ts";
+import { lazy } from "../../model/lazy.ts";
+import type { Dialect, Intent, QueryType } from "../../model/statement.ts";
+import type { Finding } from "../finding.ts";
+import { byWord, type WordRow } from "../word-table.ts";
 
 /** The classification of one statement. */
 export interface StatementFinding extends Finding {
