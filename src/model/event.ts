@@ -216,7 +216,7 @@ export interface HedgeEventRecord {
   readonly phase: "sent" | "over";
   /**
    * With `sent`: why the read did not wait for the first endpoint. `slow`: by the option `hedge`. `overdue`: it gave no sign
-   * of life. Otherwise the reason why calls avoid it by now, such as `suspect`.
+   * of life. Otherwise the reason why calls avoid it by now, such as `suspect`; `reported` if that has just ended.
    */
   readonly because?: string;
   /** The endpoint that responded first. `neither`: both failed, the failure of one was final, or a third responded. */

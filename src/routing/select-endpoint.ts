@@ -64,7 +64,7 @@ export function selectHedgeEndpoint(
     const isUnfit = rankFor(server, one, operation) >= RANK.tried ||
       server.reasons.includes("ejected") || server.reasons.includes("unverified") ||
       (isPresumed(one) && !takesOldRows) || (callsUnknown === true && !isOnlyReplica(one.member));
-    return isUnfit ? RANK.unavailable : RANK.usable;
+    return isUnfit ? RANK.unavailable : server.rank;
   });
   if (chosen === undefined || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) {
     return undefined;

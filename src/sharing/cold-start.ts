@@ -21,6 +21,8 @@ import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 import { missingMeasurements } from "../call/selection/measurements.ts";
 import { awaitFacts } from "../call/selection/await-facts.ts";
 import type { MissingFacts } from "../call/state.ts";
+import { DeadlineError } from "../errors.ts";
+import { factsOf } from "../call/prepare-operation.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
@@ -57,8 +59,15 @@ export function missingSharedState(
   // With a store nearby, no login goes to a server that it knows to be down.
   let logInAt = operation.now + SILENCE_MS.nearby;
   const review = (end: WaitEnd): MissingFacts | undefined => {
-    const { now, deadlineAt } = operation;
-    if (end !== "late" || !isColdStart(scope.client, now) || now >= deadlineAt) return undefined;
+    const { now, deadlineAt, timeoutMs } = operation;
+    // Its connection may be open by now, and a write that is sent at its deadline is ambiguous.
+    if (now >= deadlineAt) {
+      const message = `The deadline of ${
+        Math.round(timeoutMs)
+      } ms passed while the call waited for the store`;
+      throw new DeadlineError(message, timeoutMs, { ...factsOf(operation), kind: "timeout" });
+    }
+    if (end !== "late" || !isColdStart(scope.client, now)) return undefined;
     if (now >= logInAt) {
       logInAt = Infinity;
       logInAhead(operation);

@@ -14,8 +14,6 @@ import { reportOvertaken } from "../../health/record-attempt.ts";
 import { closedUnderway } from "../prepare-operation.ts";
 import { noEndpointError } from "../to-error.ts";
 import { presumePrimary } from "../../topology/presumed-primary.ts";
-import { failUnsent } from "./await-facts.ts";
-import { unsent } from "../local-failure.ts";
 
 /** What the call did last: nothing, an attempt, or a wait for those facts. */
 export type LastStep = "start" | "attempt" | Fact;
@@ -40,10 +38,6 @@ export function selectServer(
 
   const chosen = selectEndpoint(client, operation);
   if ("because" in chosen) return withoutEndpoint(client, operation, chosen);
-  // Its connection may be open by now, and a write that is sent at its deadline is ambiguous.
-  if (after === "sharedState" && operation.now >= operation.deadlineAt) {
-    failUnsent(chosen, operation, unsent("timeout", "the store has not answered"));
-  }
 
   missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation) ??
     (operation.bookmark?.check && hooks.checkBookmark?.(chosen, operation));

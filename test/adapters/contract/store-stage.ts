@@ -116,7 +116,9 @@ export function reporter(
     report,
     tell: (...endpoints) => {
       const told = report(...endpoints);
-      return patiently(() => store.sync(told, terms(rules)));
+      // Without a signal a store gives up after 5 s, which contending reporters need on a busy machine.
+      const { signal } = new AbortController();
+      return patiently(() => store.sync(told, { ...terms(rules), signal }));
     },
   };
 }

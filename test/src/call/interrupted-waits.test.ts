@@ -45,7 +45,7 @@ const WAITS: readonly Wait[] = [
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (the store has not answered)',
+      "The deadline of 100 ms passed while the call waited for the store",
     ],
   },
   {

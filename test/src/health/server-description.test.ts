@@ -1,4 +1,4 @@
-/** Errors and events say why a server was passed over. */
+/** Which server is passed over, and how errors and events say why. */
 
 import { expect, test } from "vitest";
 import { RetryStrategy } from "../../../mod.ts";
@@ -38,4 +38,16 @@ test.each(
   for (const id of isolated) s.db.isolate(id);
   expect((await s.clock.runUntil(reading)).servedBy).toBe("c");
   expect(s.events.find(({ type }) => type === "hedge")).toMatchObject({ phase: "sent", because });
+});
+
+test("the copy of a read goes to the primary before a suspect replica", async () => {
+  const s = await hedged({
+    hedge: false,
+    readPreference: "secondaryPreferred",
+    probe: { intervalMs: 10_000, timeoutMs: 5_000 },
+  });
+  s.b.condition = "silent";
+  expect((await s.clock.runUntil(s.db.query(READ))).servedBy).toBe("c");
+  s.c.condition = "silent";
+  expect(await s.clock.runUntil(s.db.query(READ))).toMatchObject({ servedBy: "a", attempts: 2 });
 });
