@@ -36,7 +36,7 @@ import { type SessionNeeds, SessionStateTracker } from "./state/needs.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import type { HiddenEffects } from "./state/catalog.ts";
-import { LOST, toFatalError } from "./to-pg-error.ts";
+import { connectTimeoutError, LOST, toFatalError } from "./to-pg-error.ts";
 
 /** After this long without a statement, a checked-out client yields to waiting calls, which it may await (our choice). */
 const YIELD_MS = 500;
@@ -254,6 +254,7 @@ export class OwnConnection extends LeaseOwner {
       onSent: this.#onSent,
       owner,
       refuseLeak: refuseNativeLeak,
+      timedOut: connectTimeoutError,
       connectTimeoutMs: +(this.#group.options.connectionTimeoutMillis ?? 0),
     };
   }

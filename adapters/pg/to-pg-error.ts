@@ -6,7 +6,13 @@
 
 import { constants } from "node:os";
 import pg from "pg";
-import { type HoldfastError, isHoldfastError, type QueryError } from "../../src/errors.ts";
+import {
+  type ErrorFacts,
+  type HoldfastError,
+  isHoldfastError,
+  type QueryError,
+  UnavailableError,
+} from "../../src/errors.ts";
 import type { Failure, ServerReport } from "../../src/model/failure.ts";
 
 /** The exact message of `pg` for a lost connection, because libraries match on it. */
@@ -114,5 +120,15 @@ function systemError(error: HoldfastError, networkCode: string): Error {
     code,
     ...(number === undefined ? undefined : { errno: -number }),
     syscall: error.attempts === 0 || code === "ECONNREFUSED" ? "connect" : "read",
+  });
+}
+
+/** The end of `connectionTimeoutMillis`: with the words of `pg`, and the code of the last failure. */
+export function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
+  return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
+    ...cause,
+    cause,
+    kind: "unavailable",
+    networkCode: cause.networkCode ?? "CONNECT_TIMEOUT",
   });
 }

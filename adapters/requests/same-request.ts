@@ -70,7 +70,7 @@ export async function inRequest<T>(
   if (known === undefined && usesCallbacks(exchange)) exchange.response?.once?.("finish", forget);
   let own: Session | undefined;
   const adopt = (opened: Session): Session => {
-    const session = scoped.forRequest(opened, request);
+    const session = forRequest(opened, request, scoped.get());
     if (objects.length > 0) request.sessions.push(own = session);
     return session;
   };
@@ -144,4 +144,15 @@ function objectsOf({ request, incoming }: Exchange): object[] {
     ? ["requestContext", "httpMethod", "version"]
     : ["method", "requestContext"];
   return "headers" in request && marks.some((name) => name in request) ? [request] : [];
+}
+
+/**
+ * Makes a new session that of a request. Inside another wrapper of the request, it shares that one's writes and
+ * bookmark, but never those of another session: a server that was started in one has it in all its requests.
+ */
+function forRequest(session: Session, request: object, current: Session | undefined): Session {
+  const { source, defaults, bookmarks, derive } = session.internals;
+  const outer = current?.defaults.request && current.internals.bookmarks;
+  const isShared = bookmarks !== undefined && outer?.adopt(bookmarks) === true;
+  return derive(source, { ...defaults, request }, isShared ? outer : bookmarks);
 }

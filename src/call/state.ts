@@ -192,6 +192,8 @@ export interface NativeStatement {
   readonly receiver?: RunOptions["receiver"];
   /** The longest wait for a server that gives no connection. Not for a busy pool, nor for the statement. 0: no limit. */
   readonly connectTimeoutMs?: number | undefined;
+  /** Makes the error at the end of that wait. */
+  readonly timedOut?: (cause: Error) => Error;
   /** Replaces the check of session state behind a pooler (`refuse-session-state.ts`). */
   readonly refuseLeak?: (
     endpoint: HealthEndpoint,

@@ -72,18 +72,6 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   }
 
   /**
-   * Makes a new session that of a request. Inside another wrapper of the request, it shares that one's writes and
-   * bookmark, but never those of another session: a server that was started in one has it in all its requests.
-   */
-  forRequest(session: S, request: object): S {
-    const { source, defaults, bookmarks, derive } = session.internals;
-    const current = this.get();
-    const outer = current?.defaults.request && current.internals.bookmarks;
-    const isShared = bookmarks !== undefined && outer?.adopt(bookmarks) === true;
-    return derive(source, { ...defaults, request }, isShared ? outer : bookmarks);
-  }
-
-  /**
    * Runs `work` with `session` as the current one. Throws a `UsageError` where the runtime cannot do that.
    *
    * Timers, sockets and listeners that `work` has started keep the session for good, and their calls must not fail for

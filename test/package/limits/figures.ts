@@ -6,9 +6,9 @@ export const SIZE_ROOM_RATIO = 0.01;
 export const NOISE_RATIO = 0.01;
 
 /** In `src/` and `adapters/`, without comments, types and imports. */
-export const CODE_LINES = 60_006;
+export const CODE_LINES = 59_997;
 /** The README's Worker on the packed package, minified. */
-export const WORKER_BYTES = 815_984;
+export const WORKER_BYTES = 807_995;
 
 type Work = readonly [calls: number, promises: number, statements: number];
 
