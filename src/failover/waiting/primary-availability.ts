@@ -68,8 +68,9 @@ function tookWrites(
     (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
 }
 
+/** A late replica has told its position, although it has served no call. */
 function wasReached(endpoint: HealthEndpoint): boolean {
-  return answeredAt(endpoint) > -Infinity || isReached(endpoint);
+  return answeredAt(endpoint) > -Infinity || endpoint.positions.size > 0 || isReached(endpoint);
 }
 
 /** Whether an endpoint that a call needs is expected back: it has answered before, and is out for less than a window. */

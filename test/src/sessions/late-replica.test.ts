@@ -200,3 +200,16 @@ describe("a replica that lacks permission to report its timeline", () => {
     },
   );
 });
+
+test("a new client's read waits for a primary that is down, if its replicas answer and are late", async () => {
+  const earlier = placed();
+  const session = earlier.db.session();
+  await earlier.clock.runUntil(session.query("insert into t values (1)"));
+  const bookmark = await earlier.clock.runUntil(session.bookmark());
+  const s = placed({ readPreference: "secondaryPreferred" });
+  s.stream.end = earlier.stream.end;
+  s.a.die();
+  s.clock.after(2_000, () => s.a.revive());
+  const { servedBy: by } = await s.clock.runUntil(s.db.session({ bookmark }).query("select 1"));
+  expect(by).toBe("a");
+});
