@@ -4,13 +4,14 @@
 
 import { readdirSync } from "node:fs";
 import process from "node:process";
-import { setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 const MB = 1024 * 1024;
 
 /** What this process holds just now. */
 export interface Held {
+  /** Without compiled code, which grows by some tenths of a megabyte as rare paths are optimised. */
   readonly heapMb: number;
   readonly rssMb: number;
   /** Open file descriptors; `NaN` where there is no `/proc`. */
@@ -32,7 +33,10 @@ export async function collectGarbage(): Promise<void> {
 /** Collects what can be collected, then looks. */
 export async function held(): Promise<Held> {
   await collectGarbage();
-  const { heapUsed, rss } = process.memoryUsage();
+  const { rss } = process.memoryUsage();
+  const heapUsed = getHeapSpaceStatistics()
+    .filter((space) => !/code|trusted/.test(space.space_name))
+    .reduce((sum, space) => sum + space.space_used_size, 0);
   return { heapMb: heapUsed / MB, rssMb: rss / MB, descriptors: descriptors() };
 }
 
