@@ -48,9 +48,9 @@ export class Queue<T extends object> {
    * that costs.
    */
   delete(item: T): boolean {
-    if (this.#places[this.#front] === item) return this.take() !== undefined;
     const at = this.#places.indexOf(item, this.#front);
-    if (at >= 0) this.#places.splice(at, 1);
+    if (at === this.#front) this.take();
+    else if (at >= 0) this.#places.splice(at, 1);
     return at >= 0;
   }
 
@@ -76,9 +76,19 @@ export class Queue<T extends object> {
 
   /** Removes and returns all items, in the order in which they came. */
   clear(): readonly T[] {
-    const left = this.#places.slice(this.#front).filter((item) => item !== undefined);
+    const left = this.#places.filter((item) => item !== undefined);
     this.#places = [];
     this.#front = 0;
     return left;
+  }
+}
+
+/** A queue in the order in which the calls started: a retry, or a call that has waited elsewhere, keeps its place. */
+export class CallQueue<T extends { readonly operation?: { readonly startedAt: number } }>
+  extends Queue<T> {
+  override add(item: T): void {
+    const startedAt = item.operation?.startedAt ?? Infinity;
+    if ((super.at(super.size - 1)?.operation?.startedAt ?? -Infinity) <= startedAt) super.add(item);
+    else this.insert(item, ({ operation }) => (operation?.startedAt ?? -Infinity) > startedAt);
   }
 }

@@ -10,7 +10,7 @@
  * @module
  */
 
-import { Queue } from "../async/queue.ts";
+import { CallQueue, Queue } from "../async/queue.ts";
 import type { Pace } from "../time/pace.ts";
 
 /** The target delay as a share of the timeout (CoDel: 5 ms of 100). */
@@ -43,7 +43,7 @@ export interface Queued {
 }
 
 /** The places count in the order of service. All measurements begin anew when the queue has been empty. */
-export class WaitQueue<T extends Queued> extends Queue<T> {
+export class WaitQueue<T extends Queued> extends CallQueue<T> {
   readonly #pool: { readonly most: number };
   readonly #deferred = new Queue<T>();
   /** The texts that ran into their timeout without much waiting, as behind a lock, and were not answered since. */
@@ -75,11 +75,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   override add(waiter: T): void {
     if (this.size === 0) this.#reset();
-    const startedAt = waiter.operation?.startedAt ?? Infinity;
-    const last = startedAt < waiter.waitsSince ? super.at(super.size - 1)?.operation : undefined;
-    if (last === undefined || last.startedAt <= startedAt) return super.add(waiter);
-    // A retry, or a call that has waited for its endpoint, keeps the place of its arrival.
-    this.insert(waiter, ({ operation }) => (operation?.startedAt ?? -Infinity) > startedAt);
+    super.add(waiter);
   }
 
   override at(place: number): T | undefined {
@@ -145,7 +141,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     if (wasBlocked && this.#missedMs === 0) this.#reset();
     this.#hasRefused = false;
     this.#heldMs += (now - heldAt - this.#heldMs) / this.#pool.most;
-    if (this.#misses > 0) this.#misses = Math.max(0, this.#misses - TARGET_RATIO);
+    this.#misses = Math.max(0, this.#misses - TARGET_RATIO);
     if (this.#missedMs === 0 || super.size > 0) return;
     const newestAt = this.at(0)?.waitsSince ?? now;
     const hasEnded = newestAt > this.#overloadedAt && now - newestAt > DRAIN_MS;

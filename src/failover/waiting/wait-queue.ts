@@ -16,7 +16,7 @@ import type {
   WaitingCall,
   WaitQueue,
 } from "../state.ts";
-import { Queue } from "../../async/queue.ts";
+import { CallQueue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
 import { describeNow } from "../../health/server-description.ts";
@@ -27,8 +27,8 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
   return {
     limits,
     buffer: notBuffering,
-    forPrimary: new Queue(),
-    others: new Queue(),
+    forPrimary: new CallQueue(),
+    others: new CallQueue(),
     waiting: 0,
     bytes: 0,
     tickets: new Set(),
@@ -76,7 +76,7 @@ export function isCounted({ maxMs }: WaitPolicy): boolean {
   return maxMs === "window";
 }
 
-/** Adds a call at the end of the queue; `undefined`: the queue is full. */
+/** Adds a call to the queue; `undefined`: the queue is full. */
 export function joinQueue(
   client: FailoverClient,
   operation: FailoverOperation,
@@ -155,7 +155,7 @@ function admitReaders(client: FailoverClient): void {
 function admitOthers(client: FailoverClient): void {
   const { others } = client.waitQueue;
   let held: WaitingCall | undefined;
-  for (const call of others.size === 0 ? [] : others.clear()) {
+  for (const call of others.clear()) {
     // Most calls wait for the same as the one before them.
     if (
       (held === undefined || !isSameWait(held, call)) &&

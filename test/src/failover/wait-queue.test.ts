@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { NoPrimaryError } from "../../../src/errors.ts";
-import { caught, errorOf, next, stage, told } from "../../support/stage/mod.ts";
+import { caught, errorOf, next, type Stage, stage, told } from "../../support/stage/mod.ts";
 import { followed, INSERT, promote, written } from "../../support/stage/waiting.ts";
 
 describe("while there is no primary", () => {
@@ -222,6 +222,27 @@ describe("a call that waits for a primary", () => {
     expect(Math.max(...inFlight)).toBeGreaterThan(4);
     expect(order.slice(0, 3)).toEqual([0, 1, 2]);
     expect(new Set(order).size).toBe(30);
+  });
+
+  test.each([
+    ["a failover", promote],
+    ["a restart", (s: Stage) => s.a.revive()],
+  ])("keeps the order of the calls that waited for the only connection, in %s", async (_, end) => {
+    const s = await followed({ pool: { max: 1 } });
+    const order: number[] = [];
+    const calls: Promise<unknown>[] = [];
+    s.a.latencyMs = 10;
+    for (let n = 0; n < 100; n++) {
+      calls.push(s.db.query(INSERT).then(() => order.push(n), () => {}));
+      await s.clock.advance(1);
+      if (n === 25) s.a.die();
+    }
+    await s.clock.advance(500);
+    end(s);
+    await s.clock.runUntil(Promise.all(calls));
+    // The write that was running has an unknown outcome.
+    expect(order).toHaveLength(99);
+    expect(order).toEqual(order.toSorted((a, b) => a - b));
   });
 
   test("is not blocked by a slow call ahead of it", async () => {
