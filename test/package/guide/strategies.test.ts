@@ -57,6 +57,9 @@ function build(
     .build();
 }
 
+/** Far above the pauses of a busy machine: one slow answer counts against the quick replica for seconds (peak EWMA). */
+const DELAY_MS = 300;
+
 const READ = "SELECT count(*) FROM users";
 
 /** Who served so many reads, one after the other. */
@@ -99,7 +102,7 @@ describe.skipIf(missing)(`the guide's load balancing strategies ${missing ?? ""}
   test("LoadBalancingStrategy::ResponseTime prefers the faster replica", async () => {
     await using system = await build("responseTime");
     await served(system, 4);
-    await proxy.behave({ kind: "delay", ms: 30 });
+    await proxy.behave({ kind: "delay", ms: DELAY_MS });
     try {
       const { replica1 = 0 } = await served(system, 40);
       expect(replica1).toBeGreaterThan(30);
@@ -161,7 +164,7 @@ describe.skipIf(missing)(`the guide's read preferences ${missing ?? ""}`, () => 
 
   test("ReadPreference::Nearest skips a high-latency replica", async () => {
     await using system = await build("roundRobin", "nearest");
-    await proxy.behave({ kind: "delay", ms: 60 });
+    await proxy.behave({ kind: "delay", ms: DELAY_MS });
     try {
       // Whom nobody has asked yet is not known to be far.
       await served(system, 6);
