@@ -12,7 +12,9 @@ import { ROOT, run } from "./step.ts";
 
 /** Builds into a folder. Resolves to the compiler's or the bundler's errors, or to an empty string on success. */
 export async function buildInto(folder: string): Promise<string> {
-  const result = await run("tsc", ["-p", "tsconfig.build.json", "--sourceMap", "--outDir", folder]);
+  // Type checking would triple tsc's time and changes no output. `npm run check` does it.
+  const flags = ["--noCheck", "--sourceMap", "--outDir", folder];
+  const result = await run("tsc", ["-p", "tsconfig.build.json", ...flags]);
   if (result.code !== 0) return `${result.stdout}${result.stderr}`.trim();
   removeUnreachableTypes(folder);
   writeCommonJsTypes(folder);

@@ -7,7 +7,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { compareApi, entries } from "./api.ts";
-import { build } from "./build.ts";
 import { lintDocs } from "./docs.ts";
 import { compareLock } from "./lock.ts";
 import { ROOT, run } from "./step.ts";
@@ -15,6 +14,12 @@ import { compareGenerated } from "./reference/generate.ts";
 
 /** A check. Resolves to an error message, or to an empty string on success. */
 type Step = () => Promise<string>;
+
+type Manifest = { name: string; version: string; license: string; exports: object };
+
+function readManifest(file: string): Manifest {
+  return JSON.parse(readFileSync(join(ROOT, file), "utf8")) as Manifest; // the project's own manifests
+}
 
 function tool(command: string, ...args: string[]): Step {
   return async () => {
@@ -26,26 +31,24 @@ function tool(command: string, ...args: string[]): Step {
   };
 }
 
-let built = true;
+const { name: NAME, version: VERSION } = readManifest("package.json");
+const TARBALL = join(ROOT, ".tmp", `${NAME}-${VERSION}.tgz`);
+let packing: Promise<string> | undefined;
 
-async function buildOnce(): Promise<string> {
-  const problem = await build();
-  built = problem === "";
-  return problem;
+/** Builds and packs the package, once for all steps. */
+function pack(): Promise<string> {
+  return packing ??= tool("npm", "pack", "--loglevel=error", "--pack-destination=.tmp")();
 }
 
-/** Wraps a step that needs the built package. If the build failed, the step fails without running. */
-function onBuilt(step: Step): Step {
-  return () => built ? step() : Promise.resolve("not run, because the build failed");
+/** Wraps a step that reads the tarball. If the build failed, the step fails without running. */
+function onPacked(step: Step): Step {
+  return async () => await pack() === "" ? step() : "not run, because the build failed";
 }
 
 /** Checks that the npm and JSR manifests have the same entry points, version and license. */
 function compareManifests(): Promise<string> {
-  type Manifest = { version: string; license: string; exports: Record<string, unknown> };
-  const read = (file: string): Manifest =>
-    JSON.parse(readFileSync(join(ROOT, file), "utf8")) as Manifest; // the project's own manifests
-  const npm = read("package.json");
-  const jsr = read("deno.json");
+  const npm = readManifest("package.json");
+  const jsr = readManifest("deno.json");
   const names = (manifest: Manifest): string =>
     Object.keys(manifest.exports).filter((name) => name !== "./package.json").sort().join(" ");
   const wrong: string[] = [];
@@ -73,9 +76,9 @@ const STEPS: Record<string, Step> = {
   deno: tool("deno", "check", "--quiet", ...Object.values(entries())),
   manifests: compareManifests,
   lock: compareLock,
-  build: buildOnce,
-  publint: onBuilt(tool("publint", "--strict")),
-  attw: onBuilt(tool("attw", "--pack", ".", "--no-emoji")),
+  build: pack,
+  publint: onPacked(tool("publint", "--strict", TARBALL)),
+  attw: onPacked(tool("attw", TARBALL, "--no-emoji")),
   jsr: tool("deno", "publish", "--dry-run", "--allow-dirty", "--quiet"),
   docs: () => lintDocs(Object.values(entries())),
   generated: () => Promise.resolve(compareGenerated()),
