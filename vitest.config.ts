@@ -1,10 +1,10 @@
 import { globSync } from "node:fs";
 import { join } from "node:path";
-import process from "node:process";
 import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { WORKERS } from "./test/support/cluster/place.ts";
 import { needsOwnProcess } from "./test/support/isolation.ts";
+import { IS_SHORT } from "./test/support/short.ts";
 
 const LONG =
   /\/test\/(system\/(soak|matrix|faults|chaos|platforms|simulation)|package\/(docs|examples|next))\//;
@@ -41,10 +41,27 @@ const SLOW_OF_CORE: readonly string[] = [
 const OF_TOOLS = "test/adapters/pg/tools/**/*.test.ts";
 const OF_DRIZZLE_1 = "test/adapters/drizzle/v1/*.test.ts";
 
-/** Minutes of CPU time, which CI saves. `fleet.test.ts` checks the same invariants with up to 1,000 isolates. */
-const LEFT_OUT = process.env["LARGE_FLEET"] === "0"
-  ? ["test/system/simulation/fleet/large.test.ts"]
-  : [];
+const NOT_IN_SHORT_MODE: readonly string[] = [
+  // `fleet.test.ts` checks the same invariants with up to 1,000 isolates.
+  "test/system/simulation/fleet/large.test.ts",
+  // These test the simulations and the benchmarks, not holdfast.
+  "test/system/simulation/**/planted.test.ts",
+  "test/bench/**",
+];
+const LEFT_OUT = IS_SHORT ? NOT_IN_SHORT_MODE : [];
+
+/**
+ * By default V8 collects the whole heap after every 64 MB of buffers and whenever a process is idle. That costs a
+ * worker with a large heap up to two thirds of its CPU time. Tests that measure memory are isolated, and keep the defaults.
+ */
+const SHARED_WORKER = {
+  isolate: false,
+  execArgv: [
+    "--external-memory-accounted-in-global-limit",
+    "--no-memory-reducer",
+    "--heap-growing-percent=200",
+  ],
+};
 
 const cwd = import.meta.dirname;
 const others = [
@@ -72,11 +89,11 @@ const config: ViteUserConfig = defineConfig({
       // No isolation: starting a worker per file would take longer than running most of these files.
       {
         extends: true,
-        test: { name: "core", include: [...USUAL], exclude: [...SLOW_OF_CORE], isolate: false },
+        test: { name: "core", include: [...USUAL], exclude: [...SLOW_OF_CORE], ...SHARED_WORKER },
       },
       { extends: true, test: { name: "servers", include: [...ON_SERVERS] } },
       { extends: true, test: { name: "isolated", include: isolated } },
-      { extends: true, test: { name: "shared", include: shared, isolate: false } },
+      { extends: true, test: { name: "shared", include: shared, ...SHARED_WORKER } },
       {
         extends: true,
         resolve: { alias: { "drizzle-orm": "drizzle-orm-1" } },
@@ -92,7 +109,7 @@ const config: ViteUserConfig = defineConfig({
         extends: true,
         test: {
           name: "tools",
-          isolate: false,
+          ...SHARED_WORKER,
           include: [OF_TOOLS],
           exclude: [...ON_SERVERS],
           globalSetup: ["test/adapters/pg/tools/cluster.ts"],

@@ -84,6 +84,11 @@ async function pack(): Promise<Packed> {
   }
 }
 
+/** The file that `npm pack` made. */
+export async function tarball(): Promise<string> {
+  return (await pack()).file;
+}
+
 /** The folder of the published ES modules. */
 export async function publishedModules(): Promise<string> {
   return join(dirname((await pack()).file), "dist", "bundled");

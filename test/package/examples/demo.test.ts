@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { ROOT, run } from "../../../scripts/step.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
+import { IS_SHORT } from "../../support/short.ts";
 
 const demo = (...args: string[]) => run("npm", ["run", "-s", "demo", "--", ...args]);
 
@@ -52,38 +53,52 @@ describe.skipIf(whyNoCluster())("the demo", { timeout: 240_000 }, () => {
     expect(stdout).toMatch(/No isolate's read failed\.\n$/);
   });
 
-  test("prints only its result with --json, and reads go on without a primary", async () => {
-    const { code, stdout, stderr } = await demo("--json", "--seconds=12", "--readers=2");
-    expect(stderr).toBe("");
-    const result = JSON.parse(stdout);
-    expect(result).toMatchObject({
-      readErrors: 0,
-      lost: 0,
-      unexpected: 0,
-      untypedErrors: 0,
-      balanced: true,
-    });
-    expect(result.acknowledged).toBeGreaterThan(0);
-    // More than those that were in flight when the primary was killed.
-    expect(result.readsDuringOutage).toBeGreaterThan(2);
-    const read = { ms: expect.any(Number), server: expect.stringMatching(/^(replica2|primary)$/) };
-    expect(result.isolates.at(-1)).toEqual({ frozen: true, withoutStore: read, withObject: read });
-    expect(code).toBe(0);
-  });
+  test.skipIf(IS_SHORT)(
+    "prints only its result with --json, and reads go on without a primary",
+    async () => {
+      const { code, stdout, stderr } = await demo("--json", "--seconds=12", "--readers=2");
+      expect(stderr).toBe("");
+      const result = JSON.parse(stdout);
+      expect(result).toMatchObject({
+        readErrors: 0,
+        lost: 0,
+        unexpected: 0,
+        untypedErrors: 0,
+        balanced: true,
+      });
+      expect(result.acknowledged).toBeGreaterThan(0);
+      // More than those that were in flight when the primary was killed.
+      expect(result.readsDuringOutage).toBeGreaterThan(2);
+      const read = {
+        ms: expect.any(Number),
+        server: expect.stringMatching(/^(replica2|primary)$/),
+      };
+      expect(result.isolates.at(-1)).toEqual({
+        frozen: true,
+        withoutStore: read,
+        withObject: read,
+      });
+      expect(code).toBe(0);
+    },
+  );
 
-  test("stops at a step that fails, and names the step and the reason without a stack trace", async () => {
-    const cluster = JSON.stringify(new URL("../../support/cluster/cluster.ts", import.meta.url));
-    const withoutGrants = `import { Cluster } from ${cluster}; Cluster.prototype.grant = () => {}`;
-    const { code, stdout, stderr } = await run("node", [
-      `--import=data:text/javascript,${encodeURIComponent(withoutGrants)}`,
-      "examples/demo/main.ts",
-      "--seconds=12",
-      "--readers=2",
-    ]);
-    expect(stderr).toMatch(
-      /^The demo stopped\. The step "fail over .*" failed: .*may not read primary_conninfo.*\n$/,
-    );
-    expect(stdout).not.toContain("is back, as a replica");
-    expect(code).toBe(1);
-  });
+  test.skipIf(IS_SHORT)(
+    "stops at a step that fails, and names the step and the reason without a stack trace",
+    async () => {
+      const cluster = JSON.stringify(new URL("../../support/cluster/cluster.ts", import.meta.url));
+      const withoutGrants =
+        `import { Cluster } from ${cluster}; Cluster.prototype.grant = () => {}`;
+      const { code, stdout, stderr } = await run("node", [
+        `--import=data:text/javascript,${encodeURIComponent(withoutGrants)}`,
+        "examples/demo/main.ts",
+        "--seconds=12",
+        "--readers=2",
+      ]);
+      expect(stderr).toMatch(
+        /^The demo stopped\. The step "fail over .*" failed: .*may not read primary_conninfo.*\n$/,
+      );
+      expect(stdout).not.toContain("is back, as a replica");
+      expect(code).toBe(1);
+    },
+  );
 });

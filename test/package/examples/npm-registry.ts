@@ -8,6 +8,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { run } from "../../../scripts/step.ts";
+import { tarball } from "../packed.ts";
 
 export interface Registry extends AsyncDisposable {
   readonly url: string;
@@ -22,11 +23,14 @@ interface Packed {
 /** Serves the packages in these folders; `work` is where it may write. */
 export async function startRegistry(folders: readonly string[], work: string): Promise<Registry> {
   const packed = await Promise.all(folders.map(async (folder) => {
+    const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Packed;
+    if (manifest.name === "holdfast") {
+      return { manifest, filename: "holdfast.tgz", bytes: readFileSync(await tarball()) };
+    }
     const terms = ["--json", "--ignore-scripts", "--offline", "--pack-destination", work];
     const [{ filename }] = JSON.parse(
       (await run("npm", ["pack", ...terms], folder)).stdout,
     ) as [Packed]; // npm's own format
-    const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Packed;
     return { manifest, filename, bytes: readFileSync(join(work, filename)) };
   }));
   const server = createServer(({ url = "" }, response) => {

@@ -6,6 +6,7 @@ import { isHoldfastError } from "../../../src/errors.ts";
 import { RetryStrategy } from "../../../src/call/rules/retry-strategy.ts";
 import type { Session } from "../../../src/session.ts";
 import { failure, next, sqlError, type Stage, stage } from "../../support/stage/mod.ts";
+import { seedCount } from "../../support/short.ts";
 
 const FAULTS = [
   "none",
@@ -242,7 +243,7 @@ test("an abort at any moment leaks no connection, queued call or timer", async (
         expect(s.clock.waiting).toBe(0);
       },
     ),
-    { numRuns: 300 },
+    { numRuns: seedCount(300) },
   );
   // That it holds of calls nobody gives up says nothing.
   expect(aborted).toBeGreaterThan(100);

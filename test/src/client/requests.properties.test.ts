@@ -5,6 +5,7 @@ import type { Session } from "../../../src/session.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { requests, type RequestStage, requestStage } from "../../support/stage/request.ts";
 import { failure, next } from "../../support/stage/mod.ts";
+import { seedCount } from "../../support/short.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -51,7 +52,7 @@ test("under random faults and cancellations, other requests settle without cross
       expect(running).toBe(0);
       expect(endpoints.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0]);
     }),
-    { numRuns: 150 },
+    { numRuns: seedCount(150) },
   );
   expect(answered).toBeGreaterThan(1_000);
 });

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { isHoldfastError } from "../../../src/errors.ts";
 import { stage } from "../../support/stage/mod.ts";
+import { seedCount } from "../../support/short.ts";
 
 const FAULTS = ["none", "die", "hang", "revive", "promote b", "promote a", "break"] as const;
 
@@ -116,7 +117,7 @@ test("the queue keeps its limits and deadlines; each call settles once and write
         expect(s.clock.waiting).toBe(0);
       },
     ),
-    { numRuns: 200 },
+    { numRuns: seedCount(200) },
   );
   // Of an empty room all that would be true.
   expect(waited).toBeGreaterThan(100);

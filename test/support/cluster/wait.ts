@@ -13,7 +13,7 @@ export interface Waiting {
   readonly what: string;
   /** @default {15000} A machine with two busy cores needs seconds for what takes milliseconds alone. */
   readonly timeoutMs?: number;
-  /** @default {5} */
+  /** @default {5} Up to 50 in a long wait whose check is slow, such as one that logs in to a server. */
   readonly everyMs?: number;
   /** Put under the message: a log's tail. */
   readonly detail?: () => string;
@@ -27,10 +27,11 @@ export async function until<T>(
   check: () => T | undefined | false | Promise<T | undefined | false>,
   waiting: Waiting,
 ): Promise<T> {
-  const { what, timeoutMs = 15_000, everyMs = 5, detail } = waiting;
-  const deadline = performance.now() + timeoutMs;
+  const { what, timeoutMs = 15_000, everyMs, detail } = waiting;
+  const startedAt = performance.now();
   let last = "";
   for (;;) {
+    const checkedAt = performance.now();
     try {
       const answer = await check();
       if (answer !== undefined && answer !== false) return answer;
@@ -39,11 +40,14 @@ export async function until<T>(
       if (error instanceof GaveUp) throw error;
       last = error instanceof Error ? error.message : String(error);
     }
-    if (performance.now() >= deadline) {
+    const now = performance.now();
+    if (now - startedAt >= timeoutMs) {
       const lines = [`Waited ${timeoutMs} ms for ${what}`, last, detail?.() ?? ""];
       throw new Error(lines.filter((line) => line !== "").join("\n"));
     }
-    await sleep(everyMs);
+    // Polling must not take the CPU from what it waits for.
+    const backoffMs = Math.min(3 * (now - checkedAt), (now - startedAt) / 10, 50);
+    await sleep(everyMs ?? Math.max(5, backoffMs));
   }
 }
 

@@ -4,6 +4,7 @@ import { SEED } from "../../support/seed.ts";
 import { SURFACES, TOPOLOGIES, type Topology } from "./program.ts";
 import { type Servers, startServers } from "./run/servers.ts";
 import { report, tryProgram } from "./search.ts";
+import { seedCount } from "../../support/short.ts";
 
 /** For each surface. All together take about a minute. */
 const PROGRAMS: Readonly<Record<Topology, number>> = {
@@ -32,7 +33,8 @@ describe.for(TOPOLOGIES)("%s", (topology) => {
       const first = SEED + 1_000 * TOPOLOGIES.indexOf(topology);
       let hedged = 0;
       // Only a read that takes over a millisecond is hedged, so a fast machine needs more programs for one.
-      const count = () => PROGRAMS[topology] * (topology === "hedged" && hedged === 0 ? 5 : 1);
+      const count = () =>
+        topology === "hedged" && hedged === 0 ? 5 * PROGRAMS.hedged : seedCount(PROGRAMS[topology]);
       for (let seed = first; seed < first + count(); seed++) {
         const trial = { servers, surface, seed };
         const { differences: [difference], hedges } = await tryProgram(trial);

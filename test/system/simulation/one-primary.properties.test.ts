@@ -6,6 +6,7 @@ import type { Holdfast } from "../../../src/holdfast.ts";
 import { StagedStore } from "../../support/stage/shared.ts";
 import { replicated, type Server } from "../../src/topology/history.ts";
 import { INSERT, Platform } from "../../src/topology/platform.ts";
+import { seedCount } from "../../support/short.ts";
 
 const EVENTS = {
   promote: (one: Server) => one.promote(),
@@ -78,7 +79,7 @@ test.each([2, 3])(
         }
       },
     );
-    await fc.assert(property, { numRuns: 150 });
-    expect(besideRival).toBeGreaterThan(20);
+    await fc.assert(property, { numRuns: seedCount(150) });
+    expect(besideRival).toBeGreaterThan(seedCount(20));
   },
 );

@@ -6,8 +6,9 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { SEED } from "../../support/seed.ts";
 import { play } from "./run.ts";
+import { seedCount } from "../../support/short.ts";
 
-const RUNS = Number(process.env["SIM_RUNS"] ?? 2_000);
+const RUNS = Number(process.env["SIM_RUNS"] ?? seedCount(2_000));
 const PARTS = 4;
 const given = process.env["SIM_SEED"];
 /** How much of a failing run's trace is worth reading: the end, where it went wrong. */

@@ -50,7 +50,7 @@ export class ReaderProcess implements AsyncDisposable {
 
   constructor() {
     const program = fileURLToPath(new URL("./reader-process.ts", import.meta.url));
-    this.#child = fork(program, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
+    this.#child = fork(program, { execArgv: [], stdio: ["ignore", "inherit", "inherit", "ipc"] });
   }
 
   /** One order at a time. */

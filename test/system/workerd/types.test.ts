@@ -109,7 +109,14 @@ describe("holdfast/cloudflare with wrangler's generated types", () => {
     const generated = join(folder, "worker-configuration.d.ts");
     await run("wrangler", ["types", "--config", join(folder, "wrangler.toml"), generated]);
     const built = join(folder, "holdfast");
-    await run("tsc", ["-p", "tsconfig.build.json", "--outDir", built, "--emitDeclarationOnly"]);
+    await run("tsc", [
+      "-p",
+      "tsconfig.build.json",
+      "--outDir",
+      built,
+      "--emitDeclarationOnly",
+      "--noCheck",
+    ]);
   });
   afterAll(() => {
     if (folder !== undefined) rmSync(folder, { recursive: true, force: true });

@@ -13,6 +13,7 @@
  * {@link Workerd.evict} loses its memory and keeps its storage.
  */
 
+import { readFileSync } from "node:fs";
 import { Miniflare, type MiniflareOptions, NoOpLog } from "miniflare";
 import { bundle } from "./bundle.ts";
 
@@ -129,10 +130,19 @@ function nameOf(isolate: number): string {
   return `iso${isolate}`;
 }
 
+let lastBundle: { readonly source: string; readonly text: Promise<string> } | undefined;
+
+/** Many test files start the same Worker for each test, and a bundle takes half a second of CPU time. */
+function bundleOnce(entry: URL): Promise<string> {
+  const source = `${entry.href}\n${readFileSync(entry, "utf8")}`;
+  if (lastBundle?.source !== source) lastBundle = { source, text: bundle(entry) };
+  return lastBundle.text;
+}
+
 /** Starts a place; ready in about a quarter of a second, gone in 15 ms. */
 export async function startWorkerd(options: WorkerdOptions): Promise<Workerd> {
   const { entry } = options;
-  const contents = entry instanceof URL ? await bundle(entry) : entry.text;
+  const contents = entry instanceof URL ? await bundleOnce(entry) : entry.text;
   const logs: string[] = [];
   const isolates = Array.from({ length: options.isolates ?? 1 }, (_, index) => index);
   // miniflare has no option for V8's flags.

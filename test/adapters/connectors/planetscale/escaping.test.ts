@@ -10,6 +10,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { planetscaleGround, RUN } from "./ground.ts";
 import { integer, IS_MYSQL, whyNoMysql } from "./mysql.ts";
+import { seedCount } from "../../../support/short.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -114,7 +115,7 @@ describe.skipIf(missing)(`escaped parameters ${missing ?? ""}`, () => {
         });
         expect(rows).toEqual([Object.fromEntries(columns)]);
       }),
-      { numRuns: 30, examples: [[EXAMPLES]] },
+      { numRuns: seedCount(30), examples: [[EXAMPLES]] },
     ).catch((cause: unknown) => {
       throw new Error(`Failed with sql_mode '${mode}' and character set ${charset}`, { cause });
     });
@@ -155,7 +156,7 @@ describe.skipIf(missing)(`escaped parameters ${missing ?? ""}`, () => {
       fc.asyncProperty(strings, async (s) => {
         expect((await connection.run("select ? as s", [s], RUN)).rows).toEqual([{ s }]);
       }),
-      { numRuns: 200, examples: SPECIAL_STRINGS.map((text): [string] => [text]) },
+      { numRuns: seedCount(200), examples: SPECIAL_STRINGS.map((text): [string] => [text]) },
     );
   });
 
@@ -178,7 +179,7 @@ describe.skipIf(missing)(`escaped parameters ${missing ?? ""}`, () => {
             .toEqual([String(big), String(int), String(-int)]);
         },
       ),
-      { numRuns: 100 },
+      { numRuns: seedCount(100) },
     );
     const date = new Date("2024-02-29T12:34:56.789Z");
     const { rows } = await connection.run(

@@ -7,6 +7,7 @@ import { createHoldfast, type Holdfast, type QueryOptions } from "../../../../mo
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { COLUMNS, VALUES } from "./parameters.ts";
 import { OWN_TYPES } from "./samples.ts";
+import { seedCount } from "../../../support/short.ts";
 
 const UUID = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11";
 /** Values on both sides of `isLasting`, which decides whether a prepared statement is used. */
@@ -50,7 +51,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a value in a transaction", () => 
           expect(await stored(db, text, value, { prepare })).toEqual(rows);
         }),
         // The connection's history is part of the case, so a smaller one cannot be replayed.
-        { numRuns: 60, endOnFailure: true },
+        { numRuns: seedCount(60), endOnFailure: true },
       );
     },
   );

@@ -17,6 +17,7 @@ import { VERSIONS } from "../../connectors/postgres-js/versions.ts";
 import { type Far, startFar } from "../../connectors/remote/far.ts";
 import { SEED } from "../../../support/seed.ts";
 import { BEYOND_JSON, DATA, KINDS, nested, type Sample } from "./value-kinds.ts";
+import { seedCount } from "../../../support/short.ts";
 
 type Options = { readonly timestamp?: "utc" | "local" };
 /** Stores a value in the column of a type, and returns the stored text. */
@@ -61,7 +62,7 @@ test("a literal for MySQL has the whole value, or is refused", () => {
       }
       expect(literal.replace(/_utf8mb4 x'(\w*)'/, decoded)).toMatch(whole);
     }),
-    { seed: SEED, numRuns: 500 },
+    { seed: SEED, numRuns: seedCount(500) },
   );
   expect(() => render(insert("a", [new Set([1])]), "mysql")).toThrow("Set");
 });
@@ -151,7 +152,7 @@ describe.skipIf(whyNoCluster())("values", () => {
       const types = fc.constantFrom("text", "text[]", "json", "doc", "doc[]", "label", "citext");
       await fc.assert(fc.asyncProperty(nested(KINDS), types, fc.constantFrom(...stores), check), {
         seed: SEED,
-        numRuns: 150,
+        numRuns: seedCount(150),
         examples: KINDS.map((one): [Sample, string, Store] => [one, "text", STORES.query]),
       });
       for (const { value } of DATA) expect(await cast("jsonb", { value })).toMatch("77");

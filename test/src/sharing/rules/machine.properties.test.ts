@@ -11,8 +11,9 @@ import type { Cluster, SharedEndpoint } from "../../../../src/sharing/rules/stat
 import { stepSharedState } from "../../../../src/sharing/rules/step.ts";
 import { CLUSTER_DEFAULTS } from "../../../../src/model/cluster-rules.ts";
 import { anyHistory, draw, live } from "./history.ts";
+import { seedCount } from "../../../support/short.ts";
 
-const MANY = { numRuns: 300 };
+const MANY = { numRuns: seedCount(300) };
 const isIn = (one: SharedEndpoint) => one.removed !== true;
 
 test("open shared circuits never exceed the cap or include the last endpoint of a role", () => {
@@ -119,7 +120,7 @@ test("stepSharedState() behaves the same after encoding and decoding, and never 
         expect(encodeCluster(before)).toBe(text);
       });
     }),
-    { numRuns: 100 },
+    { numRuns: seedCount(100) },
   );
 });
 

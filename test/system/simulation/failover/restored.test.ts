@@ -5,8 +5,9 @@
 
 import { expect, test } from "vitest";
 import { play } from "./play.ts";
+import { seedCount } from "../../../support/short.ts";
 
-const RUNS = 300;
+const RUNS = seedCount(300);
 
 /** Those in which it was once shown that a rule was wrong. */
 const FOUND = [

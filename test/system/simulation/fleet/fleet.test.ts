@@ -9,12 +9,13 @@ import { SEED } from "../../../support/seed.ts";
 import { drawPlan } from "./draw.ts";
 import { play } from "./fleet.ts";
 import { brokenIn, givenSeed } from "./promises.ts";
+import { seedCount } from "../../../support/short.ts";
 
 const RUNS = Number(process.env["FLEET_RUNS"] ?? 1);
 
 function seeds(count: number): number[] {
   if (givenSeed !== undefined) return [Number(givenSeed)];
-  return Array.from({ length: count * RUNS }, (_, n) => SEED + n);
+  return Array.from({ length: seedCount(count) * RUNS }, (_, n) => SEED + n);
 }
 
 function sizes(): [isolates: number, seeds: number[]][] {

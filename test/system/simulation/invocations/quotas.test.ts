@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type Day, playDay } from "./quotas.ts";
+import { IS_SHORT } from "../../../support/short.ts";
 
 /** The days that come closest to a quota. In an outage it takes hours until the store is written at its lowest rate. */
 const DAYS: readonly (Day & { readonly hours: number })[] = [
@@ -15,7 +16,7 @@ const DAYS: readonly (Day & { readonly hours: number })[] = [
 ];
 
 /** CI leaves out the longest days. */
-const MAX_HOURS = Number(process.env["QUOTA_HOURS"] ?? Infinity);
+const MAX_HOURS = IS_SHORT ? 1 : Infinity;
 
 test.each(DAYS.filter(({ hours }) => hours <= MAX_HOURS))(
   "$clients isolates with the store $store and a $replica replica use at most a quarter of each quota",

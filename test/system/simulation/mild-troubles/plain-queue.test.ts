@@ -4,8 +4,9 @@ import process from "node:process";
 import { expect, test } from "vitest";
 import { holdfast, plainQueue, play } from "./play.ts";
 import { scenarioOf, TIMEOUT_MS } from "./scenario.ts";
+import { seedCount } from "../../../support/short.ts";
 
-const COUNT = Number(process.env["HOLDFAST_SCENARIOS"] ?? 110);
+const COUNT = Number(process.env["HOLDFAST_SCENARIOS"] ?? seedCount(110));
 /** The rare ones: a login that timed out during a pause, a retry behind a long queue, a long trial of the circuit, slow calls after an outage. */
 const SEEDS = new Set([
   804,
@@ -36,4 +37,4 @@ test("mild troubles fail no call that a plain queue completes", async () => {
   }
   expect(faults).toEqual([]);
   expect(compared).toBeGreaterThan(COUNT / 3);
-}, COUNT * 2_000);
+}, 120_000 + COUNT * 2_000);
