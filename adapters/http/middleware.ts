@@ -87,15 +87,15 @@ export function holdfastMiddleware(
       ...contextOf(c),
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
-      ...(readPreference === undefined ? undefined : { readPreference }),
+      ...(readPreference !== undefined && { readPreference }),
     }, carried);
     const session = scope ? adopt(opened) : opened;
     const { bookmarks } = session.internals;
     if (bookmarks && carrier !== "none") bookmarks.isCarried = true;
     c.set("db", session);
     await (scope ? db.runIn(session, next) : next());
-    const run = scope ? db.scoped().keeping(session) : undefined;
-    if (run !== undefined && c.finalized) respond(c, withBodyIn(run, c.res));
+    const run = scope && db.scoped().keeping(session);
+    if (run && c.finalized) respond(c, withBodyIn(run, c.res));
     if (carrier === "none") return;
     const bookmark = await bookmarkSoon(session);
     const header = bookmark && headerFor(bookmark, carrier, carried);

@@ -74,21 +74,16 @@ export class Queue<T extends object> {
     else this.#places.splice(at, 0, item);
   }
 
+  /** Equal items keep their order. */
+  sort(compare: (a: T, b: T) => number): void {
+    this.#places = this.clear().toSorted(compare);
+  }
+
   /** Removes and returns all items, in the order in which they came. */
   clear(): readonly T[] {
     const left = this.#places.filter((item) => item !== undefined);
     this.#places = [];
     this.#front = 0;
     return left;
-  }
-}
-
-/** A queue in the order in which the calls started: a retry, or a call that has waited elsewhere, keeps its place. */
-export class CallQueue<T extends { readonly operation?: { readonly startedAt: number } }>
-  extends Queue<T> {
-  override add(item: T): void {
-    const startedAt = item.operation?.startedAt ?? Infinity;
-    if ((super.at(super.size - 1)?.operation?.startedAt ?? -Infinity) <= startedAt) super.add(item);
-    else this.insert(item, ({ operation }) => (operation?.startedAt ?? -Infinity) > startedAt);
   }
 }

@@ -19,7 +19,7 @@ import type { AdmissionTicket } from "../call/state.ts";
 import type { WaitPolicy } from "./rules/wait-policies.ts";
 import type { Subrequests } from "./rules/subrequests.ts";
 import type { Timer } from "../ports/runtime.ts";
-import type { CallQueue } from "../async/queue.ts";
+import type { Queue } from "../async/queue.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { HealthEndpoint, NewSessionProbes } from "../health/state.ts";
 
@@ -149,8 +149,8 @@ export interface WaitQueue {
   readonly limits: BufferSettings;
   buffer: Buffering;
   /** The calls in the order in which they came: those that need a primary, and the others. */
-  readonly forPrimary: CallQueue<WaitingCall>;
-  readonly others: CallQueue<WaitingCall>;
+  readonly forPrimary: Queue<WaitingCall>;
+  readonly others: Queue<WaitingCall>;
   /** The calls that count for the limit, and their size. */
   waiting: number;
   bytes: number;
@@ -171,7 +171,7 @@ export interface WaitQueue {
   /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
   atBegin?: Readonly<WaitQueue["counts"]> | undefined;
   /** The rounds' backoff for each endpoint that is full. */
-  fullProbes?: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
+  readonly fullProbes: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */
   untriedAt?: number;
   nextRoundTimer?: Timer | undefined;

@@ -10,7 +10,7 @@
  * @module
  */
 
-import { CallQueue, Queue } from "../async/queue.ts";
+import { Queue } from "../async/queue.ts";
 import type { Pace } from "../time/pace.ts";
 
 /** The target delay as a share of the timeout (CoDel: 5 ms of 100). */
@@ -43,7 +43,7 @@ export interface Queued {
 }
 
 /** The places count in the order of service. All measurements begin anew when the queue has been empty. */
-export class WaitQueue<T extends Queued> extends CallQueue<T> {
+export class WaitQueue<T extends Queued> extends Queue<T> {
   readonly #pool: { readonly most: number };
   readonly #deferred = new Queue<T>();
   /** The texts that ran into their timeout without much waiting, as behind a lock, and were not answered since. */
@@ -75,7 +75,11 @@ export class WaitQueue<T extends Queued> extends CallQueue<T> {
 
   override add(waiter: T): void {
     if (this.size === 0) this.#reset();
-    super.add(waiter);
+    const startedAt = waiter.operation?.startedAt ?? Infinity;
+    const last = startedAt < waiter.waitsSince ? super.at(super.size - 1)?.operation : undefined;
+    if (last === undefined || last.startedAt <= startedAt) return super.add(waiter);
+    // A retry, or a call that has waited for its endpoint, keeps the place of its arrival.
+    this.insert(waiter, ({ operation }) => (operation?.startedAt ?? -Infinity) > startedAt);
   }
 
   override at(place: number): T | undefined {

@@ -171,7 +171,6 @@ function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number)
   // Neon limits the attempts to wake a compute (`proxy/src/control_plane/errors.rs`).
   const isPaced = endpoint.lastError?.kind === "overloaded" || isWaking(endpoint);
   if (!isPaced || scope.poolOf(endpoint).hasIdle) return true;
-  waitQueue.fullProbes ??= new WeakMap();
   const { fullProbes, untriedAt = -Infinity } = waitQueue;
   const last = fullProbes.get(endpoint);
   let count = 1;

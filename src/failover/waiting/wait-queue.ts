@@ -16,23 +16,25 @@ import type {
   WaitingCall,
   WaitQueue,
 } from "../state.ts";
-import { CallQueue } from "../../async/queue.ts";
+import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
+import { endpointsOf } from "../../topology/find-endpoints.ts";
 
 /** An empty queue. */
 export function createWaitQueue(limits: BufferSettings): WaitQueue {
   return {
     limits,
     buffer: notBuffering,
-    forPrimary: new CallQueue(),
-    others: new CallQueue(),
+    forPrimary: new Queue(),
+    others: new Queue(),
     waiting: 0,
     bytes: 0,
     tickets: new Set(),
     newPrimaries: new Set(),
+    fullProbes: new WeakMap(),
     overtaking: {},
     roundAt: -Infinity,
     subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
@@ -49,6 +51,10 @@ export function applyBufferingEvent(client: FailoverClient, event: BufferingEven
   const { phase } = waitQueue.buffer;
   if (phase === before.phase) return;
   if (phase === "buffering") waitQueue.tickets.clear();
+  if (phase === "draining") {
+    // Retries, and calls from the pool's queue, have joined after calls that started later.
+    waitQueue.forPrimary.sort((a, b) => a.operation.startedAt - b.operation.startedAt);
+  }
   if (phase === "idle") reportEnded(client, now - before.since);
 }
 
@@ -76,7 +82,7 @@ export function isCounted({ maxMs }: WaitPolicy): boolean {
   return maxMs === "window";
 }
 
-/** Adds a call to the queue; `undefined`: the queue is full. */
+/** Adds a call at the end of the queue; `undefined`: the queue is full. */
 export function joinQueue(
   client: FailoverClient,
   operation: FailoverOperation,
@@ -185,11 +191,9 @@ function mayGoOn(
   // Reads that went to a new primary all at once would take its connections from the calls that are admitted in turn.
   const isPrimaryBusy = client.waitQueue.buffer.phase === "draining";
   return tiersFor(client, operation).some((tier) =>
-    tier.some(({ role, endpoint: { id } }) => {
-      if (role === "primary" && isPrimaryBusy) return false;
-      const endpoint = client.endpoints.get(id);
-      return endpoint !== undefined && isAvailable(client, endpoint);
-    })
+    endpointsOf(client, tier).some((endpoint) =>
+      !(isPrimaryBusy && endpoint.member.role === "primary") && isAvailable(client, endpoint)
+    )
   );
 }
 
@@ -201,9 +205,7 @@ export function admitToPrimary(client: FailoverClient): void {
   if (endpoint === undefined && primaryPolicy(client) !== undefined) return;
   applyBufferingEvent(client, "found");
   // While the circuit is not closed each call is a half-open trial: one at a time.
-  const most = endpoint === undefined || describeNow(client, endpoint).phase === "closed"
-    ? Infinity
-    : 1;
+  const most = endpoint && describeNow(client, endpoint).phase !== "closed" ? 1 : Infinity;
   while (mayAdmit(waitQueue.buffer, waitQueue.tickets.size) && waitQueue.tickets.size < most) {
     const call = next(waitQueue);
     if (call === undefined) break;

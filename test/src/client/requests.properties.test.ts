@@ -54,7 +54,7 @@ test("under random faults and cancellations, other requests settle without cross
     }),
     { numRuns: seedCount(150) },
   );
-  expect(answered).toBeGreaterThan(1_000);
+  expect(answered).toBeGreaterThan(seedCount(1_000));
 });
 
 type Ends = Pick<RequestStage, "a" | "b" | "c">;

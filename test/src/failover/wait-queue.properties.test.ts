@@ -120,6 +120,6 @@ test("the queue keeps its limits and deadlines; each call settles once and write
     { numRuns: seedCount(200) },
   );
   // Of an empty room all that would be true.
-  expect(waited).toBeGreaterThan(100);
+  expect(waited).toBeGreaterThan(seedCount(100));
   expect(refused).toBeGreaterThan(0);
 });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
 import type { ReplicationPosition } from "../../../src/model/replication-position.ts";
 import { readBookmark } from "../../../src/options/bookmark.ts";
-import { errorOf } from "../../support/stage/mod.ts";
+import { errorOf, failure } from "../../support/stage/mod.ts";
 import { placed, servedBy } from "../../support/stage/positions.ts";
 
 const INSERT = "insert into t values (1)";
@@ -212,4 +212,15 @@ test("a new client's read waits for a primary that is down, if its replicas answ
   s.clock.after(2_000, () => s.a.revive());
   const { servedBy: by } = await s.clock.runUntil(s.db.session({ bookmark }).query("select 1"));
   expect(by).toBe("a");
+});
+
+test("such a read does not wait for a primary that refuses the password", async () => {
+  const { s: earlier, bookmark } = await afterWrite();
+  const s = placed({ readPreference: "secondaryPreferred" });
+  s.stream.end = earlier.stream.end;
+  s.a.condition = "refusingLogins";
+  s.a.loginRefusal = failure({ origin: "server", phase: "connecting", code: "28P01" });
+  const error = await errorOf(s, s.db.session({ bookmark }).query("select 1"));
+  expect(error).toMatchObject({ kind: "misconfigured" });
+  expect(s.clock.now()).toBeLessThan(1_000);
 });
