@@ -4,7 +4,7 @@ import { defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { WORKERS } from "./test/support/cluster/place.ts";
 import { needsOwnProcess } from "./test/support/isolation.ts";
-import { IS_SHORT } from "./test/support/short.ts";
+import { IS_SHORT, LONG_FILES } from "./test/support/short.ts";
 
 const LONG =
   /\/test\/(system\/(soak|matrix|faults|chaos|platforms|simulation)|package\/(docs|examples|next))\//;
@@ -41,14 +41,7 @@ const SLOW_OF_CORE: readonly string[] = [
 const OF_TOOLS = "test/adapters/pg/tools/**/*.test.ts";
 const OF_DRIZZLE_1 = "test/adapters/drizzle/v1/*.test.ts";
 
-const NOT_IN_SHORT_MODE: readonly string[] = [
-  // `fleet.test.ts` checks the same invariants with up to 1,000 isolates.
-  "test/system/simulation/fleet/large.test.ts",
-  // These test the simulations and the benchmarks, not holdfast.
-  "test/system/simulation/**/planted.test.ts",
-  "test/bench/**",
-];
-const LEFT_OUT = IS_SHORT ? NOT_IN_SHORT_MODE : [];
+const LEFT_OUT = IS_SHORT ? LONG_FILES : [];
 
 /**
  * By default V8 collects the whole heap after every 64 MB of buffers and whenever a process is idle. That costs a

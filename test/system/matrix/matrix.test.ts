@@ -13,6 +13,7 @@ import { type Entry, matrixTables } from "./page.ts";
 import { playCell } from "./play-cell.ts";
 import { BESIDE } from "./runtimes/beside.ts";
 import { whyNoNode22 } from "./runtimes/command.ts";
+import { IS_SHORT } from "../../support/short.ts";
 
 /** A limit against a hang: a cell has a hundred cases to play, and a busy machine. */
 const CELL_TIMEOUT_MS = 180_000;
@@ -30,7 +31,19 @@ function named(cells: readonly Cell[]): [string, Cell][] {
   ]);
 }
 
-const possible = CELLS.filter(({ impossible }) => impossible === undefined);
+/** Each connector at least once, and each runtime except Node 24, on which all other tests run. */
+const SHORT_CELLS = [
+  "postgres node22",
+  "postgres deno",
+  "postgres bun",
+  "pooled workers",
+  "neon edge",
+  "planetscale durable-object",
+];
+
+const possible = CELLS.filter(({ connector, runtime, impossible }) =>
+  IS_SHORT ? SHORT_CELLS.includes(`${connector} ${runtime}`) : impossible === undefined
+);
 const impossible = CELLS.filter((cell) => cell.impossible !== undefined);
 
 describe.skipIf(missing)(`the matrix ${missing ?? ""}`, () => {
@@ -70,7 +83,7 @@ describe.skipIf(missing)(`the matrix ${missing ?? ""}`, () => {
       CELL_TIMEOUT_MS,
     );
 
-    test("the documents have the tables of this run", () => {
+    test.skipIf(IS_SHORT)("the documents have the tables of this run", () => {
       expect(matrixTables(entries).map(checkTable)).toEqual(["", "", ""]);
     });
   });

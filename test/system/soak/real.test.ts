@@ -8,12 +8,12 @@ import { SEED as USUAL_SEED } from "../../support/seed.ts";
 import { seeded } from "../../support/virtual.ts";
 import { type Measured, ReaderProcess } from "./orders.ts";
 import { type Post, strikeFor } from "./real-faults.ts";
+import { IS_SHORT } from "../../support/short.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** `.ci/run` gives more. */
-const SECONDS = Number(process.env["HOLDFAST_SOAK_SECONDS"] ?? 20);
+const SECONDS = Number(process.env["HOLDFAST_SOAK_SECONDS"] ?? (IS_SHORT ? 20 : 60));
 const SEED = Number(process.env["HOLDFAST_SOAK_SEED"] ?? USUAL_SEED);
 /** Reads before the first measurement: compiled code and full pools count as usual. */
 const WARM_UP_MS = 5_000;
