@@ -58,7 +58,7 @@ export function missingEndpoint(
   if (call !== undefined) return waitInQueue(client, call, cause);
   if (policy.failsWith === "cause") return undefined;
   throw new NoPrimaryError(
-    `There is no primary at present, and ${waitQueue.waiting} calls already wait for one (buffer.maxWrites, buffer.maxBytes)`,
+    "There is no primary, and the queue is full: raise buffer.maxWrites or buffer.maxBytes",
     "full",
     { ...factsOf(operation), retryAfterMs: limits.windowMs },
   );
