@@ -154,7 +154,7 @@ const config: OxlintConfig = {
         "bench/workloads/pages-worker.ts",
         "bench/requests/requests-worker.ts",
         "bench/worker/programs/*-worker.ts",
-        "examples/{demo,workers,hono-drizzle}/worker.ts",
+        "examples/**/worker.ts",
         "examples/next/app/*.tsx",
         "examples/vercel-edge/api/*.ts",
       ],

@@ -1,4 +1,4 @@
--- What schema.ts describes: psql "$PRIMARY_URL" -f schema.sql
+-- What src/schema.ts describes.
 create table notes (
   id serial primary key,
   text text not null,

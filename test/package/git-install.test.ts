@@ -1,11 +1,14 @@
-/** The package as those get it who install it from its Git address: nothing is built there. */
+/** The package from a new clone or from its Git address, where nothing is built or installed yet. */
 
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, delimiter, join } from "node:path";
+import process from "node:process";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { ROOT, run, type ToolResult } from "../../scripts/step.ts";
+import { commandsIn, shell } from "./docs/shell.ts";
+import { tarball } from "./packed.ts";
 
 const PROGRAM = `import { createHoldfast } from "holdfast";
 import { scripted } from "holdfast/scripted";
@@ -15,7 +18,7 @@ console.log((await db.query("select 1 as n")).servedBy);
 await db.close();
 `;
 
-describe("installing from a Git URL", () => {
+describe("installing from Git", () => {
   let work = "";
   let repository = "";
   beforeAll(() => {
@@ -55,6 +58,26 @@ describe("installing from a Git URL", () => {
     const types = ["--target", "esnext", "--lib", "esnext,dom", "--types", "node"];
     expect((await run("tsc", [...terms, ...types, "program.ts"], project)).stdout).toBe("");
   });
+
+  test("the README's command packs a clone, and installs only the build's tools", async () => {
+    const clone = join(work, "clone");
+    cpSync(repository, clone, { recursive: true });
+    // A user has the system's Node, and none of this checkout's tools.
+    const PATH = process.env["PATH"]?.split(delimiter).filter((path) =>
+      !path.startsWith(ROOT)
+    ).join(delimiter) ?? "";
+    const [command] = commandsIn("README.md", /^npm pack/);
+    await using packing = shell(command, clone, { PATH, npm_config_offline: "false" });
+    const expected = await tarball();
+    expect(await packing.ended).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(basename(expected)),
+    });
+    expect(existsSync(join(clone, "node_modules/wrangler"))).toBe(false);
+    const filesOf = async (file: string): Promise<string> =>
+      (await run("tar", ["tzf", file], clone)).stdout;
+    expect(await filesOf(basename(expected))).toBe(await filesOf(expected));
+  }, 300_000);
 
   test("with npm, the prepare script builds the package", async () => {
     symlinkSync(join(ROOT, "node_modules"), join(repository, "node_modules"), "junction");

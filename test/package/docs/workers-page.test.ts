@@ -31,7 +31,7 @@ const files = new Map(named.map(({ text, where }) => {
   return [name, text];
 }));
 
-/** Files that the page's standalone examples need. SvelteKit is not installed, so its types are declared here. */
+/** Files that the page's standalone examples need. */
 const SUPPORT_FILES = {
   "src/opening.ts": opening?.text ?? "",
   "src/elsewhere.d.ts": `
@@ -41,11 +41,6 @@ const SUPPORT_FILES = {
         DATABASE_URL: string;
         POOL: DurableObjectNamespace<import("../pool/worker").HoldfastPool>;
       }
-    }
-    declare module "$app/env" { export const building: boolean }
-    declare module "@sveltejs/kit/hooks" {
-      type Event = { request: Request };
-      export type Handle = (input: { event: Event; resolve(event: Event): Promise<Response> }) => Response | Promise<Response>;
     }`,
   "src/excerpts.js": `
     import { durableObject } from "holdfast/cloudflare";
@@ -75,7 +70,7 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
     process.env["WRANGLER_SEND_METRICS"] = "false";
     process.env["WRANGLER_HIDE_BANNER"] = "true";
     process.env["CLOUDFLARE_CF_FETCH_ENABLED"] = "false";
-    const [, ...packages] = /^npm install (.*)\n$/.exec(install?.text ?? "")?.[1]?.split(" ") ?? [];
+    const packages = /^npm install (.*)\n$/.exec(install?.text ?? "")?.[1]?.split(" ") ?? [];
     project = await installPacked(packages);
     cluster = await startCluster({ replicas: 1, user: "app", database: "shop" });
     await cluster.primary.migrate(files.get("schema.sql") ?? "");

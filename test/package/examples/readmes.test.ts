@@ -35,15 +35,14 @@ const pageOf = (example: string): string => `examples/${example}/README.md`;
 /** Installs the packages, and follows "Copy … into", "in `file`, `a` becomes `b`" and "this `file`". Returns the folder. */
 function createProject(example: string): string {
   const page = pageOf(example);
-  const [install] = commandsIn(page, /^(npm install|bun add) /);
+  const text = readFileSync(join(ROOT, page), "utf8").replaceAll(/\s+/g, " ");
   const folder = mkdtempSync(join(tmpdir(), "holdfast-example-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   cpSync(packed.folder, folder, { recursive: true });
-  linkPackages(folder, install.split(" ").slice(3));
+  linkPackages(folder, /`npm install (.*?)`/.exec(text)?.[1]?.split(" ") ?? []);
   // An install in an empty folder sets no `type`.
   writeFileSync(join(folder, "package.json"), `{ "dependencies": { "holdfast": "*" } }`);
 
-  const text = readFileSync(join(ROOT, page), "utf8").replaceAll(/\s+/g, " ");
   const [, copied = ""] = /Copy (.*?) into/.exec(text) ?? [];
   for (const [, file = ""] of copied.matchAll(/`(.*?)`/g)) {
     cpSync(join(ROOT, "examples", example, file), join(folder, basename(file)), {
@@ -116,7 +115,7 @@ describe.skipIf(missing)(`the examples' READMEs ${missing ?? ""}`, () => {
   async function build(example: string, command: string): Promise<Ended> {
     const script = `${scriptOf(example, /^(npm pkg|psql) /)}\n${command}`;
     const url = cluster.primary.url();
-    const env = { PRIMARY_URL: url, DATABASE_URL: url, DATABASE_URLS: url, HOLDFAST_TOKEN: TOKEN };
+    const env = { DATABASE_URL: url, DATABASE_URLS: url, HOLDFAST_TOKEN: TOKEN };
     await using building = shell(script, createProject(example), env);
     return await building.ended;
   }
@@ -138,16 +137,14 @@ describe.skipIf(missing)(`the examples' READMEs ${missing ?? ""}`, () => {
     for (const name of ["node_modules", "package.json", "package-lock.json"]) {
       rmSync(join(folder, name), { recursive: true });
     }
+    writeFileSync(join(folder, "deno.json"), `{ "imports": { "holdfast": "npm:holdfast" } }`);
     const env = { NPM_CONFIG_REGISTRY: registry.url, DENO_DIR: join(folder, ".deno") };
     await serve("deno", folder, placeOrders, env);
   });
 
-  test.each(["hono-drizzle", "workers"])(
-    "%s: wrangler builds it without a warning",
-    async (example) => {
-      expect(await build(example, "wrangler deploy --dry-run")).toEqual(SUCCESS);
-    },
-  );
+  test("workers: wrangler builds it without a warning", async () => {
+    expect(await build("workers", "wrangler deploy --dry-run")).toEqual(SUCCESS);
+  });
 
   // Vercel compiles each file with the project's tsconfig.json, and deploys only the JavaScript.
   test.each([

@@ -1,0 +1,57 @@
+/**
+ * A notes application on Cloudflare Workers, with Hono, Drizzle and the dashboard, over a primary and a replica.
+ *
+ * @module
+ */
+
+import { DurableObject, env } from "cloudflare:workers";
+import { desc } from "drizzle-orm";
+import { sessionPerRequest } from "holdfast";
+import { coordinator, durableObject } from "holdfast/cloudflare";
+import { drizzle } from "holdfast/drizzle";
+import { holdfastApp } from "holdfast/hono";
+import { connect } from "holdfast/postgres";
+import { Hono } from "hono";
+import { bearerAuth } from "hono/bearer-auth";
+import { HTTPException } from "hono/http-exception";
+import { notes } from "./schema";
+
+const db = connect([env.DATABASE_URL, env.REPLICA_URL].filter(Boolean), {
+  readPreference: "secondaryPreferred",
+  store: durableObject(env.HOLDFAST),
+});
+const orm = drizzle(db);
+
+/** The Durable Object that shares the servers' health between isolates. */
+export class HoldfastCoordinator extends coordinator(db, DurableObject) {}
+
+const app = new Hono();
+
+// The scope `stats` only shows. `admin` could also isolate servers, fail over and run SQL.
+const dashboard = holdfastApp(db, {
+  tokens: [{ name: "operator", hash: env.DASHBOARD_TOKEN_HASH, scopes: ["stats"] }],
+});
+app.route("/db", dashboard);
+
+app.use("/notes", bearerAuth({ token: env.API_TOKEN }));
+
+app.get("/notes", async (c) => {
+  return c.json(await orm.select().from(notes).orderBy(desc(notes.id)).limit(100));
+});
+
+app.post("/notes", async (c) => {
+  const text = (await c.req.text()).slice(0, 1_000);
+  const [note] = await orm.insert(notes).values({ text }).returning();
+  return c.json(note, 201);
+});
+
+app.onError((error, c) => {
+  if (error instanceof HTTPException) return error.getResponse();
+  // Log the cause and not Drizzle's own message, which contains the query's parameters.
+  console.error(error.name, error.cause instanceof Error ? error.cause.message : "");
+  // Not 503, which invites a retry: a write that failed may have been stored.
+  return c.json({ error: "The request failed" }, 500);
+});
+
+// Each request gets a session. A bookmark cookie lets the next request read this request's writes despite replica lag.
+export default sessionPerRequest(db, app, { bookmark: "cookie" });
