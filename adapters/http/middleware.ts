@@ -9,7 +9,7 @@ import type { Context, MiddlewareHandler, Next } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../mod.ts";
 import { bookmarkSoon, carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
-import { exchangeOf, respond } from "../requests/frameworks.ts";
+import { honoExchange, respond } from "../requests/frameworks.ts";
 import { withBodyIn } from "../requests/lazy-body.ts";
 import { hasSettings, type RequestSettings, settingsOf } from "../requests/request-settings.ts";
 import { inRequest } from "../requests/same-request.ts";
@@ -106,5 +106,5 @@ export function holdfastMiddleware(
     respond(c, responseWith(c.res, header));
   };
   return (c, next) =>
-    inRequest(db.scoped(), wrapper, exchangeOf([c]), (adopt) => handle(c, next, adopt));
+    inRequest(db.scoped(), wrapper, honoExchange(c), (adopt) => handle(c, next, adopt));
 }

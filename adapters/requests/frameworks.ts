@@ -49,15 +49,7 @@ export interface Exchange {
 
 export function exchangeOf([first, second]: readonly unknown[]): Exchange {
   const [given, other] = [fieldsOf(first), fieldsOf(second)];
-  // `@hono/node-server` passes `{ incoming }` as the environment.
-  const incomingOf = (env: unknown) => {
-    const incoming = fieldsOf(fieldsOf(env)["incoming"]);
-    return "rawHeaders" in incoming ? incoming : undefined;
-  };
-  if ("finalized" in given && "req" in given) {
-    const request = fieldsOf(fieldsOf(given["req"])["raw"]);
-    return { request, incoming: incomingOf(given["env"]), hono: first as HonoContext };
-  }
+  if ("finalized" in given && "req" in given) return honoExchange(first as HonoContext);
   if (isResponse(second)) return { request: given, incoming: given, response: second };
   const raw = [given, given["raw"], given["req"]].map(fieldsOf).find((one) => "rawHeaders" in one);
   if (raw !== undefined) {
@@ -74,6 +66,18 @@ export function exchangeOf([first, second]: readonly unknown[]): Exchange {
     ? given
     : fieldsOf(given["request"] ?? fieldsOf(given["event"])["request"]);
   return { request, incoming: incomingOf(second) };
+}
+
+/** The exchange of a Hono context. Hono's middleware imports only this, and so leaves out the other frameworks. */
+export function honoExchange(hono: HonoContext): Exchange {
+  const { req, env } = fieldsOf(hono);
+  return { request: fieldsOf(fieldsOf(req)["raw"]), incoming: incomingOf(env), hono };
+}
+
+/** `@hono/node-server` passes `{ incoming }` as the environment. */
+function incomingOf(env: unknown): object | undefined {
+  const incoming = fieldsOf(fieldsOf(env)["incoming"]);
+  return "rawHeaders" in incoming ? incoming : undefined;
 }
 
 export function isResponse(value: unknown): value is NodeResponse {
