@@ -47,7 +47,7 @@ const unicode = /* @__PURE__ */ lazy(() => ({
   punctuation: new RegExp("[^\\p{L}\\w -]", "u"),
   lastWord: new RegExp("[\\p{LC}\\w]*$", "u"),
   firstWord: new RegExp("^[\\p{LC}\\w]*", "u"),
-  plainWord: new RegExp("^(?:\\p{L}\\p{Ll}{1,14}|\\d{1,5})$", "u"),
+  simpleWords: new RegExp("\\p{Lu}{2,}|\\p{Lu}?\\p{Ll}+|\\d+", "gu"),
 }));
 
 /** One text of a failure, with `$1` in place of the first parameter's value, and so on. */
@@ -91,7 +91,7 @@ function withNames(value: unknown): unknown {
 }
 
 /** Whether a part of the text that equals a parameter is that parameter, and not a name or a constant. */
-type ValueTest = (start: number, end: number) => boolean;
+type ValueTest = (start: number, end: number, touchesValue: boolean) => boolean;
 
 /** `isFree`: the text has no known form, as after a RAISE, so any word may be a value. */
 function valueTest(
@@ -128,7 +128,7 @@ function valueTest(
       isApart(tail, tail.charAt(0)) && message.includes(word);
   };
   const lead = (at: number): string => plain.slice(Math.max(0, at - 64), at);
-  return (start, end) => {
+  return (start, end, touchesValue) => {
     const [before, value, after] = [
       lead(start),
       text.slice(start, end),
@@ -142,21 +142,37 @@ function valueTest(
     }
     // Neither a name nor a constant has punctuation, or follows the prefix of bytes or `$1 = '`.
     if (unicode().punctuation.test(value) || /(?:[\\0]x|= ')$/.test(before)) return true;
+    const isRaised = report?.routine === "exec_stmt_raise";
+    const isConstant = isFree && !(isRaised && touchesValue) && isInsideWord(before, value, after);
+    // Only the author of a function quotes constants. Other servers and parsers quote data.
+    if (isConstant && isRaised) return false;
     const quotation = quotations.find(({ index, 0: all }) =>
       index < start && start < index + all.length
     );
     const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
     if (quotation && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index))) return true;
     const word = restOfWord(before, after).join(value);
-    // "user" is no value in "users". It may be one in "id_user", which a function has put together.
-    if (isFree) {
-      return word === value || !isName(word) && !unicode().plainWord.test(word);
-    }
+    if (isFree) return !isConstant && (word === value || !isName(word));
     if (isName(word) || word !== value && !/\d\D+\d/.test(value)) return false;
     // Without quotes the database shows only numbers, and a value after a colon. An operator has its types there.
     return quotation !== undefined || /\d/.test(value) ||
       /[:=] ?$/.test(before) && !/^ \w/.test(after) && report?.routine !== "op_error";
   };
+}
+
+/**
+ * Whether a value is only a piece of a word, as "user" is in "no_users". In "id_user", "idUser" or "id4711" a function
+ * may have put it there. That also goes for scripts without case, and for pieces too long to match by chance.
+ */
+function isInsideWord(before: string, value: string, after: string): boolean {
+  // The "can" of "can't" is no word of its own.
+  const text = before + value + after.replace(/^\u2019t\b/, "t");
+  return [...text.matchAll(unicode().simpleWords)].some(({ index, 0: word }) =>
+    word !== value && index <= before.length && word.startsWith(value, before.length - index) &&
+    (/\d/.test(word)
+      ? /^[1-9]\d{0,4}$/.test(word)
+      : value.length < 10 || word.length < Math.min(16, value.length + 3))
+  );
 }
 
 /** The parts of a word before and after a value in it. */
@@ -168,8 +184,9 @@ function restOfWord(before: string, after: string): [string, string] {
 function replaced(text: string, params: readonly unknown[], isValue?: ValueTest): string {
   let result = "";
   let copiedTo = 0;
-  findValues(text, params, MAX_TEXT).forEach(({ end, param }, start) => {
-    if (end <= copiedTo || isValue?.(start, end) === false) return;
+  findValues(text, params, MAX_TEXT).forEach(({ end, param }, start, all) => {
+    const touchesValue = start > 0 && start <= copiedTo || (all[end]?.end ?? 0) > end + 2;
+    if (end <= copiedTo || isValue?.(start, end, touchesValue) === false) return;
     if (start >= copiedTo) result += `${text.slice(copiedTo, start)}$${param}`;
     copiedTo = end;
   });

@@ -16,6 +16,10 @@ const SCHEMA = `
   insert into orders values (null, '[1,5)');
   create function check_user(v text) returns int language plpgsql as $$ begin
     raise 'users like % are refused', v using errcode = '23514', detail = 'id_' || v, hint = quote_literal(v); end $$;
+  create table messages (template text);
+  insert into messages values ('');
+  create function refuse(variadic v text[]) returns int language plpgsql as $$ begin
+    raise exception '%', format((select template from messages), variadic v); end $$;
   create function look_up(v text) returns int language plpgsql as $$ begin
     execute format('select %L::text::int', v); end $$`;
 
@@ -74,6 +78,55 @@ describe.skipIf(whyNoCluster())("the errors of a real server", () => {
     for (const values of [words, parts]) {
       expect(await textsOf(db.query(text, [values]))).toBe(expected);
     }
+  });
+
+  /** The template is stored, because the words of the statement itself are never redacted. */
+  async function raised(template: string, value: string, second = ""): Promise<string | undefined> {
+    await bare.query("update messages set template = $1", [template]);
+    return (await textsOf(db.query("select refuse($1, $2)", [value, second]))).split("\n")[0];
+  }
+
+  test.each([
+    ["insufficient funds", "fund"],
+    ["insufficient funds", "in"],
+    ["insufficient funds", "sufficient"],
+    ["INSUFFICIENT FUNDS", "FUND"],
+    ["insufficient_funds", "fund"],
+    ["INSUFFICIENT_FUNDS", "FUND"],
+    ["InsufficientFunds", "Fund"],
+    ['the order is not "pending"', "end"],
+    ["the order is not 'pending'", "pen"],
+    ["unauthenticated", "authenticated"],
+    ["Kreditlimitüberschreitung", "limit"],
+    ["НЕДОСТАТОЧНО СРЕДСТВ", "СРЕД"],
+    ["E1001: no funds", "100"],
+    ["you can't pay", "can"],
+  ])("keep the raised constant %j beside the parameter %j", async (message, value) => {
+    expect(await raised(message, value)).toBe(message);
+  });
+
+  test.each([
+    ["no funds in %s", "fund"],
+    ["funds_%s", "fund"],
+    ["%s's funds", "Ann"],
+    ["user%s", "Ann"],
+    ["ID%s", "secret"],
+    ["user%s", "4711"],
+    ["ORD0%s", "4711"],
+    ["2027%s", "4711"],
+    ["key%s", "hunter2"],
+    ["key%s", "opensesame"],
+    ['"KEY%s"', "OPENSESAME"],
+    ["x%ss", "correcthorsebatterystaple"],
+    ["用户%s的余额不足", "王小明"],
+    ["用户%s的余额不足", "ann"],
+    ["ผู้ใช้%sไม่มีเงิน", "สมชาย"],
+  ])("hide the value in the raised %j: %j", async (template, value) => {
+    expect(await raised(template, value)).toBe(template.replace("%s", "$$1"));
+  });
+
+  test("hide two raised values that form one word", async () => {
+    expect(await raised("no %s%s", "ann", "lee")).toBe("no $1$2");
   });
 
   const padding = fc.string({
