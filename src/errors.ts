@@ -8,6 +8,7 @@
 
 import { type ErrorFacts, HoldfastError } from "./model/error.ts";
 import type { ServerReport } from "./model/failure.ts";
+import { describeProblem } from "./model/describe-problem.ts";
 
 export {
   type ErrorCode,
@@ -23,20 +24,21 @@ export interface OptionProblem {
   readonly path: string;
   /** The invalid value as text, without secrets. */
   readonly value: string;
-  /** The values that are allowed. */
+  /** The values that are allowed. A sentence of advice may follow. */
   readonly allowed: string;
 }
 
-/** Options are invalid. The error lists every problem, not only the first. */
+/** Options or arguments are invalid. The error lists every problem, not only the first. */
 export class OptionError extends HoldfastError {
   override readonly name = "OptionError";
   /** Every invalid option. */
   declare readonly problems: readonly OptionProblem[];
 
   constructor(problems: readonly OptionProblem[]) {
-    const lines = problems.map((p) => `  ${p.path}: got ${p.value}, allowed is ${p.allowed}`);
-    const count = problems.length === 1 ? "1 option is" : `${problems.length} options are`;
-    super("OPTION", `${count} not usable:\n${lines.join("\n")}`);
+    super(
+      "OPTION",
+      problems.map((one) => `Invalid ${one.path}: ${describeProblem(one)}.`).join("\n"),
+    );
     this.problems = problems;
   }
 }

@@ -444,7 +444,7 @@ export class Holdfast implements AsyncDisposable {
     }
     if (type !== "*" && !EVENT_TYPES.includes(type)) {
       const known = ["*", ...EVENT_TYPES].join(", ");
-      throw new UsageError(`There is no event ${show(type)}; there are ${known}`);
+      throw new UsageError(`There is no event ${show(type)}; events: ${known}`);
     }
     checkListener(type, listener);
     return this.#client.bus.listen(type, outward(this.#client, listener as Observer)); // it only gets its type

@@ -44,7 +44,7 @@ function refuseUnknown(db: Holdfast, command: Command): void {
   const unknown = named.find((id) => !known.includes(id));
   if (unknown === undefined) return;
   throw new UsageError(
-    `There is no endpoint with the id ${JSON.stringify(unknown)}; known are ${known.join(", ")}`,
+    `There is no endpoint with the id ${JSON.stringify(unknown)}; endpoints: ${known.join(", ")}`,
   );
 }
 

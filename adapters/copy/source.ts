@@ -51,7 +51,7 @@ export class SourceReader {
       typeof given === "string" || given instanceof Uint8Array ? [given] : given,
     ) as object;
     if (!("getReader" in source || Symbol.asyncIterator in source || Symbol.iterator in source)) {
-      throw new UsageError("copyFrom() needs its data: a stream, an iterable, a text or bytes");
+      throw new UsageError("copyFrom() needs its data: a stream, an iterable, a string or bytes");
     }
     if (IS_READ in source || hasLostData(source as Partial<Readable>)) {
       throw new UsageError(READ_BEFORE);
@@ -140,9 +140,9 @@ const READ_BEFORE =
   "The source of this COPY was read before, so data would be missing. Create it just before " +
   "copyFrom(), and inside the function of a transaction, which may run again";
 const NOT_UNICODE =
-  "The data of the COPY has invalid Unicode (a lone surrogate); nothing of it is kept";
+  "The data of the COPY has invalid Unicode (a lone surrogate); nothing was committed";
 const NO_DATA =
-  "The data for a COPY statement is texts or bytes; nothing of it is kept. For rows of values, give " +
+  "The data for a COPY statement must be strings or bytes; nothing was committed. For rows of values, give " +
   "{ table, columns } in place of the statement";
 
 /**

@@ -21,24 +21,24 @@ const RULES: Rules<HttpApiOptions> = {
   audit: {},
   origins: {},
 };
-const LIMIT: Rule = { range: [1, Infinity], allowed: "a number from 1; Infinity: no limit" };
+const LIMIT: Rule = { range: [1, Infinity], allowed: "a number of at least 1, or Infinity" };
 
 /** Throws an `OptionError` that lists unknown options, and invalid values of `limits`, `tokens` and `health`. */
 export function checkOptions(options: HttpApiOptions): void {
   const inspector = new Inspector(hideTexts);
-  const allowed = "an object: without `tokens` or `authorize` every caller is refused";
+  const allowed = "an object with `tokens` or `authorize`";
   if (!inspector.check("options", options, { type: "object", allowed })) inspector.finish();
   const { limits, tokens = [] } = inspector.group<HttpApiOptions>("options", options, RULES);
   const limitRules = Object.fromEntries(Object.keys(LIMIT_TABLE).map((name) => [name, LIMIT]));
   inspector.group("options.limits", limits, limitRules);
   tokens.forEach(({ name, hash, scopes, expiresAt }, index) => {
     const path = `options.tokens[${index}]`;
-    inspector.check(`${path}.name`, name, { maxLength: Infinity, allowed: "a text" });
+    inspector.check(`${path}.name`, name, { maxLength: Infinity, allowed: "a string" });
     if (!isTokenHash(hash)) {
       inspector.refuse(`${path}.hash`, hash, "the result of hashToken(), not the token itself");
     }
     if (!Array.isArray(scopes) || !scopes.every((scope) => fits(scope, { words: SCOPES }))) {
-      inspector.add(`${path}.scopes`, String(scopes), SCOPES.join(", "));
+      inspector.add(`${path}.scopes`, String(scopes), `any of ${SCOPES.join(", ")}`);
     }
     if (expiresAt !== undefined && !Number.isFinite(Number(expiresAt))) {
       inspector.add(`${path}.expiresAt`, String(expiresAt), "a date, or milliseconds since 1970");

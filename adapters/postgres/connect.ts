@@ -72,8 +72,7 @@ export function connect(
 }
 
 const CACHE_OPTIONS = ["cached", "fresh"] as const;
-const IF_UNSET =
-  "a connection string or a Hyperdrive binding: is the variable, or the binding, set here?";
+const IF_UNSET = "a connection string or a Hyperdrive binding";
 
 function connectorOf(
   target: NonNullable<unknown>,
@@ -83,8 +82,8 @@ function connectorOf(
   const cacheOption = CACHE_OPTIONS.find((name) => cache[name] !== undefined);
   if (isConnector(target)) {
     if (cacheOption === undefined) return target;
-    const allowed = `nothing: give it to the connector, postgres(binding, { ${cacheOption} })`;
-    throw new OptionError([{ path: cacheOption, value: "given beside a connector", allowed }]);
+    const allowed = `no value with a connector. Use postgres(binding, { ${cacheOption} })`;
+    throw new OptionError([{ path: cacheOption, value: "one", allowed }]);
   }
   // With an unset `connectionString`, `postgres()` would fall back to PGHOST and might reach another database.
   const isUnset = typeof target === "object" && !isBinding(target) &&

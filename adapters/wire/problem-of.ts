@@ -4,6 +4,7 @@
  * @module
  */
 
+import { describeProblem } from "../../src/ports/inspector.ts";
 import {
   type ErrorCode,
   type HoldfastError,
@@ -101,7 +102,7 @@ function toProblem(error: HoldfastError): Problem {
     ...(problems === undefined ? {} : {
       problems: problems.map(({ path, value, allowed }) => ({
         path,
-        message: `got ${value}, allowed is ${allowed}`,
+        message: describeProblem({ value, allowed }),
       })),
     }),
   };

@@ -125,7 +125,10 @@ export function whyNotUsable(attempt: RunningAttempt, lease: Lease): LocalFailur
   const kind = whyNoLonger(client, endpoint, operation, lease.connection.toldRole);
   if (kind === undefined) {
     if (!pool.takeBackIfLate(lease, operation)) return undefined;
-    return unsent("exhausted", `More calls came than endpoint "${endpoint.id}" could run in time`);
+    return unsent(
+      "exhausted",
+      `More calls arrived than endpoint "${endpoint.id}" could run in time`,
+    );
   }
   if (kind === "unavailable") pool.release(lease, true, client.runtime.clock.now());
   else pool.destroy(lease, "told another role");
@@ -152,7 +155,7 @@ export function connectionEnded(connection: Connection): Promise<LocalFailure> {
   const ended = (outcome: unknown): LocalFailure => {
     const told = outcome instanceof Failure ? outcome : undefined;
     const why = told === undefined ? "" : `: ${redact(told)}`;
-    return disconnected("no", `The connection had ended meanwhile${why}`, told);
+    return disconnected("no", `The connection had ended${why}`, told);
   };
   return sendText(connection, "").then(ended, ended);
 }

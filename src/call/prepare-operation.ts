@@ -104,7 +104,7 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
     throw closedError(client);
   }
   if (call.signal?.aborted === true) {
-    throw new AbortedError("The signal had fired before the call began: nothing was sent", {
+    throw new AbortedError("The signal fired before the call began: nothing was sent", {
       cause: call.signal.reason,
     });
   }
@@ -240,14 +240,14 @@ class CallOperation implements Operation {
 /** The error of a new call of a closed client. */
 export function closedError({ deferredProblems }: CallClient): ClosedError | OptionError {
   return deferredProblems === undefined
-    ? new ClosedError("This holdfast was closed: create another one, or close it later")
+    ? new ClosedError("The client was closed: create another one, or close it later")
     : new OptionError(deferredProblems);
 }
 
 /** The error of a call that was still running when `close()` ended. */
 export function closedUnderway(operation: Operation): ClosedError {
   return new ClosedError(
-    "This holdfast was closed before the call could be finished",
+    "The client was closed before the call finished",
     factsOf(operation),
   );
 }
@@ -288,7 +288,7 @@ function refuseTransactionControl({ control, classification }: Plan, call: Call)
     if (!control.movesBoundary) return;
     throw new UsageError(
       "A transaction ends when its function returns (commit) or throws (rollback), not by a query: " +
-        "what comes after would be committed piece by piece",
+        "each later statement would be committed separately",
     );
   }
   // PostgreSQL runs a script in a transaction of its own, which a COMMIT among its statements may end.
@@ -301,8 +301,8 @@ function refuseTransactionControl({ control, classification }: Plan, call: Call)
   }
   if (isControlOnly && control.needsOther !== undefined) {
     throw new UsageError(
-      `${control.needsOther} acts on the transaction it runs in, and a query on its own is in none: ` +
-        "run it inside of transaction(async (tx) => { … })",
+      `${control.needsOther} needs a transaction: ` +
+        "run it inside transaction(async (tx) => { … })",
     );
   }
 }

@@ -81,7 +81,7 @@ export function toError(
   }`;
   // The endpoint is another holdfast (`remote`): its message already has all of this.
   const worded = (text: string): string =>
-    outcome.relayed === undefined ? text : `${message} (by way of endpoint "${endpoint.id}")`;
+    outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`;
   if (executed === "unknown" && operation.safety === "write" && outcome.kind !== "aborted") {
     // The database answered this attempt with an error: it becomes the cause, with its constraint and report.
     const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
@@ -100,7 +100,7 @@ export function toError(
       return queryError(facts);
     case "conflict":
       return new ConflictError(
-        worded(`${message}; nothing of it was kept: run the whole transaction again`),
+        worded(`${message}; nothing was committed: run the whole transaction again`),
         failure?.code,
         facts,
       );
@@ -216,7 +216,7 @@ export function noEndpointError(
     return new UnavailableError(among.length === 1 ? cause : cause + others, facts);
   }
   return new NoEndpointError(
-    `There is no endpoint to go to: ${wanted} is needed, known are ${map}${
+    `There is no endpoint to go to: ${wanted} is needed; endpoints: ${map}${
       adviceFor(client.topology.members, operation)
     }`,
     facts,
@@ -288,12 +288,12 @@ export function afterSent(operation: Operation, kind: OutcomeKind): string {
   const yet = kind === "timeout" ? " (it may still be running, and commit later)" : "";
   const twice = isWhole ? "" : "; idempotent: true is for writes that are safe to repeat";
   return `${sent}. Ask the primary whether ${row} is there${yet}, and run it again only if not. With ` +
-    `exactlyOnce: true, or an idempotencyKey of yours, holdfast finds out by itself (docs/exactly-once.md)${twice}${more}`;
+    `exactlyOnce: true, or an idempotencyKey, holdfast finds out (docs/exactly-once.md)${twice}${more}`;
 }
 
 /** The same for a procedure or a script, which may have committed a part of its work before its error. */
 export const HALF_DONE: string =
-  "after it had begun: a part of its work may be committed. Ask the primary what is there before you run it again. What " +
+  "after it had begun: a part of its work may be committed. Check the data before you run it again. What " +
   "does not commit by itself is undone as a whole in transaction(async (tx) => { … })";
 
 /** Advice after a timeout. */

@@ -73,7 +73,7 @@ export class Bookmarks {
       throw new BookmarkError(isSigned ? NO_SECRET : NOT_SIGNED);
     }
     if (handed.says !== JUST_WRITTEN && client.dialect !== "postgres") {
-      throw new BookmarkError("options.bookmark is of another database than this one");
+      throw new BookmarkError("options.bookmark is from another database");
     }
   }
 
@@ -189,7 +189,7 @@ export class Bookmarks {
     const how = await wait(this.#source.current(), signal, timeoutMs, asked);
     if (how === "done") return await forCaller(asked);
     if (how === "closed") {
-      throw new ClosedError("This holdfast was closed before the call could begin");
+      throw new ClosedError("The client was closed before the call could begin");
     }
     if (how === "aborted") {
       const message = "The signal fired while the primary was asked for its replication position";

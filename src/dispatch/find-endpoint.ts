@@ -15,7 +15,7 @@ export function endpointOf(client: ClientState, id: string): EndpointState {
   const endpoint = hostInUse(hostsOf(client, id));
   if (endpoint !== undefined) return endpoint;
   const known = [...new Set([...client.endpoints.keys()].map(declaredId))].join(", ");
-  throw new UsageError(`There is no endpoint with the id ${show(id)}; known are ${known}`);
+  throw new UsageError(`There is no endpoint with the id ${show(id)}; endpoints: ${known}`);
 }
 
 /** As `endpointOf`, with all its hosts. */

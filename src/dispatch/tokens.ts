@@ -109,10 +109,10 @@ export class Tokens {
   async prune({ olderThanMs, limit = Infinity }: PruneOptions): Promise<number> {
     const inspector = new Inspector();
     if (!(olderThanMs >= 0 && olderThanMs <= Number.MAX_SAFE_INTEGER)) {
-      inspector.refuse("options.olderThanMs", olderThanMs, "milliseconds, not negative");
+      inspector.refuse("options.olderThanMs", olderThanMs, "0 or more milliseconds");
     }
     if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 1)) {
-      inspector.refuse("options.limit", limit, "a whole number from 1");
+      inspector.refuse("options.limit", limit, "a whole number above 0");
     }
     inspector.finish();
     let deleted = 0;

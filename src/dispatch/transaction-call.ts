@@ -27,7 +27,7 @@ export function readTransaction(
   const token = readOnly ? undefined : tokenFor(client, given, defaults);
   const isPostgres = client.dialect === "postgres";
   if (deferrable && !isPostgres) {
-    const allowed = "nothing: MySQL has no such transactions";
+    const allowed = "false. MySQL has no deferrable transactions";
     throw new OptionError([{ path: "options.deferrable", value: "true", allowed }]);
   }
   // SQLSTATE 0A000: "cannot use serializable mode in a hot standby".

@@ -7,8 +7,10 @@
 import { OptionError, type OptionProblem, UsageError } from "../errors.ts";
 import type { Holdfast } from "../holdfast.ts";
 import { LISTED } from "../model/endpoint.ts";
+import { quietly } from "../model/quietly.ts";
 import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
 import type { Connector } from "../ports/connector.ts";
+import { show } from "../ports/inspector.ts";
 import { selectsReplica } from "../topology/presumed-primary.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 
@@ -42,8 +44,8 @@ export interface Driver {
 export function connectWith(driver: Driver, target: unknown, options: ClientOptions): Holdfast {
   if (typeof options !== "object" || options === null || "endpoints" in options) {
     throw new UsageError(
-      "connect(url, options) takes the options of createHoldfast without endpoints. " +
-        "Several addresses are a list: connect([primary, replica])",
+      "connect(url, options) takes an options object without endpoints. " +
+        "For several URLs, use connect([primary, replica])",
     );
   }
   refuseMisplaced(driver, options);
@@ -55,7 +57,8 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
     return db;
   } catch (error) {
     if (!(error instanceof OptionError)) throw error;
-    if (deferUrlCheck !== true) throw new OptionError(error.problems.map(withAdvice));
+    const problems = error.problems.map((one) => withAdvice(one, target, deferUrlCheck === true));
+    if (deferUrlCheck !== true) throw new OptionError(problems);
     // The client starts closed, so it never uses this connector. If another option is invalid, this throws again.
     const unused: Connector = {
       name: "none",
@@ -68,7 +71,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
     const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
     const { client } = db.sessionOfTools.internals;
     client.closed = true;
-    client.deferredProblems = error.problems;
+    client.deferredProblems = problems;
     return db;
   }
 }
@@ -80,16 +83,34 @@ function endpointsOf(driver: Driver, target: unknown): EndpointOptions[] {
     first ??= connector;
     return connector;
   };
-  return Array.isArray(target)
+  return Array.isArray(target) && target.length > 0
     ? target.map((one, index) => connectorOf(one, `connect([…])[${index}]`)).map(listed)
     : [{ id: "db", connector: connectorOf(target, "connect(…)") }];
 }
 
-function withAdvice(problem: OptionProblem): OptionProblem {
+/** Adds the advice for a missing address. If a list has another address, the environment is there, and this is no build. */
+function withAdvice(problem: OptionProblem, target: unknown, isDeferred: boolean): OptionProblem {
   const isUnset = /connect(?:or|\()(?!.*endpoint$)/.test(problem.path) &&
-    /^(?:undefined|null|missing|none$|"")/.test(problem.value);
-  const advice = " (for a build without it: connect(url, { deferUrlCheck: true }))";
-  return isUnset ? { ...problem, allowed: problem.allowed + advice } : problem;
+    /^(?:undefined|null|none$|an empty)/.test(problem.value);
+  if (!isUnset) return problem;
+  const targets = [target].flat();
+  let { allowed } = problem;
+  if (!targets.some(hasAddress)) {
+    allowed += ". Check that the variable is set";
+    if (!isDeferred) allowed += ". To build without it, use connect(url, { deferUrlCheck: true })";
+  } else if (!targets.every(hasAddress)) {
+    allowed += ". Set it, or if it is optional, use connect([primary, replica].filter(Boolean))";
+  }
+  return { ...problem, allowed };
+}
+
+function hasAddress(target: unknown): boolean {
+  if (!target || typeof target !== "object") return !!target;
+  if (isConnector(target)) return !target.problems?.length;
+  // Outside a request, reading a field of a Hyperdrive binding may throw.
+  return quietly(() =>
+    ["url", "connectionString", "hyperdrive", "host"].some((name) => Reflect.get(target, name))
+  ) ?? true;
 }
 
 /** Whether a target is a connector already. */
@@ -135,32 +156,39 @@ function refuseMisplaced({ connectorOptions, misplaced }: Driver, options: objec
 function checkTarget(driver: Driver, target: unknown, path: string): NonNullable<unknown> {
   const error = (value: string, allowed: string, field = ""): OptionError =>
     new OptionError([{ path: path + field, value, allowed }]);
+  const address = driver.ifUnset ?? "a connection string";
   if (target === undefined || target === null || target === "") {
-    const allowed = driver.ifUnset ?? "a connection string: is the variable set here?";
-    throw error(target === "" ? '""' : String(target), allowed);
+    throw error(show(target), address);
   }
+  if (Array.isArray(target) && target.length === 0) throw error("an empty list", address);
   if (isConnector(target)) {
     // A `pooled()` connector keeps its connections in Durable Objects, which are named after its `endpoint` option.
     // Only `onCloudflare` supplies a default. The ids from `connect()` (`db`, `db1` …) cannot serve as one, because
     // clients of different databases would then share the same objects.
     if ("servedAs" in target && Reflect.get(target, "endpoint") === undefined) {
-      const allowed = "a name for its objects: pooled(connector, { by, endpoint })";
+      const allowed = "a name. Use pooled(connector, { by, endpoint })";
       throw error("none", allowed, ".endpoint");
     }
     return target;
   }
+  const { id, role, url, connector } = target as Record<string, unknown>;
+  if (connector || url && (id || role)) {
+    const allowed =
+      "a URL. Use connect([primary, replica]), or createHoldfast({ endpoints: [{ id, role, connector }] })";
+    throw error("an endpoint's options", allowed);
+  }
   const text = typeof target === "string" || target instanceof URL ? String(target) : "";
   if (driver.dialect === "postgres" && text.startsWith("mysql:")) {
-    const allowed = 'a PostgreSQL URL, or connect(url) of "holdfast/planetscale"';
+    const allowed = 'a PostgreSQL URL. Use "holdfast/planetscale"';
     throw error("a MySQL connection string", allowed);
   }
   if (driver.dialect === "mysql" && /^postgres(?:ql)?:/.test(text)) {
-    const allowed = 'a MySQL URL, or connect(url) of "holdfast/postgres" or "holdfast/neon"';
+    const allowed = 'a MySQL URL. Use "holdfast/postgres" or "holdfast/neon"';
     throw error("a PostgreSQL connection string", allowed);
   }
   if (
     /^(?:postgres|mysql)[^?]*,\s*(?:postgres(?:ql)?|mysql):\/\//.test(text) ||
     Object.hasOwn(target, "primary") || Object.hasOwn(target, "replicas")
-  ) throw error("several URLs", "one address, or a list: connect([primary, replica])");
+  ) throw error("several URLs", "one URL or a list. Use connect([primary, replica])");
   return target;
 }

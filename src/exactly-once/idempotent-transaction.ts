@@ -165,7 +165,7 @@ function outcomeOf<T>(value: T, keep: (value: T) => string): string {
 }
 
 const COMMITTED_INSIDE =
-  "The token is there, but the transaction did not come to its end: something in it committed what was done until " +
+  "The token is there, but the transaction did not finish: something in it committed what was done until " +
   "then, such as a procedure that commits. What came after it may be missing";
 
 /**

@@ -80,7 +80,7 @@ function adviceOn({ sqlState }: QueryError, table: string): string | undefined {
       "tokenTableSql()";
   }
   if (sqlState === "42703" || sqlState === "1054") {
-    return `The table "${table}" of tokens is of an earlier version: bring it up to date with db.tokens.prepare()`;
+    return `The table "${table}" of tokens is from an earlier version: run db.tokens.prepare()`;
   }
   if (sqlState === "42501" || sqlState === "1142") {
     return `This role may not use the table "${table}" of tokens: grant it select, insert and update on that, and ` +

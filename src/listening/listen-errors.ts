@@ -54,7 +54,7 @@ export function needsDirectUrl(
 export function noPrimary(client: SessionClient): HoldfastError {
   const known = describeEndpoints(client);
   const message =
-    `db.listen() needs a primary that answers and is not isolated; known are ${known}`;
+    `db.listen() needs a primary that answers and is not isolated; endpoints: ${known}`;
   const errors = [...client.endpoints.values()].flatMap((one) => lastErrorOf(one) ?? []);
   const last = mainError(errors);
   return last === undefined

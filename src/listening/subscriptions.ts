@@ -69,7 +69,7 @@ export class Subscriptions implements SubscriptionSet {
 
   /** Ends all subscriptions. */
   async close(): Promise<void> {
-    const error = new ClosedError("This holdfast was closed before it listened");
+    const error = new ClosedError("The client was closed before it listened");
     await Promise.all(this.#subscribers().map((one) => this.remove(one, error)));
   }
 

@@ -39,8 +39,8 @@ export function isWithinLimits({ entries, key }: SessionSettings): boolean {
 
 /** The message for a statement whose settings differ from those of the open transaction. */
 export const OTHER_SETTINGS: string =
-  "A transaction or a reserved connection has the role and the settings of the session that began it, and this " +
-  "statement is of a session with others. Nothing was sent: begin it inside the same db.withSession()";
+  "A transaction or a reserved connection keeps the role and settings of its session, and this " +
+  "statement has different ones. Nothing was sent: begin it inside the same db.withSession()";
 
 /** The `name = value` of a SET, which takes no parameters. `null` restores the default. */
 export function assignment(name: string, value: string | null): string {

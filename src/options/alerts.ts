@@ -68,7 +68,7 @@ function readRules(inspector: Inspector, value: unknown): AlertRule[] {
   });
   rules.forEach((rule, i) => {
     if (!rule?.name || rules.findIndex((other) => other?.name === rule.name) === i) return;
-    inspector.refuse(`alerts.rules[${i}].name`, rule.name, "a name that no other rule has");
+    inspector.refuse(`alerts.rules[${i}].name`, rule.name, "a unique name");
   });
   return rules.filter((rule) => rule !== undefined);
 }
@@ -106,7 +106,7 @@ function readSinks(inspector: Inspector, value: unknown): AlertSink[] {
   if (list.length <= MAX_SINKS && list.every((sink) => typeof sink === "function")) {
     return list as AlertSink[];
   }
-  const allowed = `a function, or a list of at most ${MAX_SINKS}; see "holdfast/alerts"`;
+  const allowed = `a function, or a list of at most ${MAX_SINKS}. See "holdfast/alerts"`;
   inspector.refuse("alerts.deliver", value, allowed);
   return [];
 }

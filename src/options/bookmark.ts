@@ -80,4 +80,5 @@ function long(text: string): bigint {
 }
 
 const NONE = "options.bookmark is not a bookmark: pass what session.bookmark() returned, unchanged";
-const NEWER = "options.bookmark is of a newer holdfast, which this one cannot read";
+const NEWER =
+  "options.bookmark is from a newer version of holdfast, and this version cannot read it";

@@ -226,7 +226,7 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse(
       "options.deferrable",
       deferrable,
-      'true beside isolation "serializable" and readOnly',
+      'false without isolation "serializable" and readOnly',
     );
   }
   if (attempts !== undefined) {
@@ -236,10 +236,10 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse("options.signal", signal, "an AbortSignal");
   }
   if (ctx !== undefined && typeof ctx?.waitUntil !== "function") {
-    inspector.refuse("options.ctx", ctx, "an execution context: what has a waitUntil()");
+    inspector.refuse("options.ctx", ctx, "an object with waitUntil()");
   }
   if (waitUntil !== undefined && (typeof waitUntil !== "function" || ctx !== undefined)) {
-    inspector.refuse("options.waitUntil", waitUntil, "a function, and not beside ctx");
+    inspector.refuse("options.waitUntil", waitUntil, "a function without the ctx option");
   }
   if (hedge !== undefined) readHedge(inspector, hedge, "options.hedge");
   refuseFlag(inspector, "raw", given["raw"]);
@@ -280,8 +280,8 @@ function refuseToken(inspector: Inspector, given: AnyOptions): void {
   if (isKey && exactlyOnce !== false) return;
   inspector.add(
     "options.idempotencyKey",
-    isKey ? "a key beside exactlyOnce: false" : "what is no key (not shown)",
-    `1 to 200 printable characters of ASCII without blanks, not beginning with "${DRAWN}"`,
+    isKey ? "a key with exactlyOnce: false" : "another value",
+    `1 to 200 printable ASCII characters without spaces, not beginning with "${DRAWN}"`,
   );
 }
 

@@ -25,7 +25,7 @@ const MAX_ENDPOINTS = 100;
 export const NAME: Rule = {
   maxLength: 100,
   test: (name) => typeof name === "string" && !/:\/\/|:.*@/.test(name),
-  allowed: "a text of 1 to 100 characters, and no URL",
+  allowed: "a string of 1 to 100 characters that is not a URL",
   isRequired: true,
   default: "",
 };
@@ -42,7 +42,7 @@ export function readEndpoints(inspector: Inspector, value: unknown): ConfiguredE
   if (endpoints.length > 1) refuseConflicts(inspector, endpoints);
   // An endpoint without a declared role may turn out to be the primary.
   if (endpoints.every(({ endpoint }) => endpoint.role === "replica")) {
-    const allowed = "at least one primary, or one without a role whose role holdfast finds out";
+    const allowed = "a primary, or an endpoint without a role";
     inspector.add("endpoints", "replicas only", allowed);
   }
   return endpoints;
@@ -52,18 +52,22 @@ function refuseConflicts(inspector: Inspector, all: readonly ConfiguredEndpoint[
   const endpoints = all.map(({ endpoint }) => endpoint);
   endpoints.forEach(({ id }, i) => {
     if (id === "" || endpoints.findIndex((other) => other.id === id) === i) return;
-    inspector.refuse(`endpoints[${i}].id`, id, "an id that no other endpoint has");
+    inspector.refuse(`endpoints[${i}].id`, id, "a unique id");
   });
   const primaries = endpoints.filter((one) => one.role === "primary" && one.access === "readWrite");
   if (primaries.length > 1) {
     const value = `${primaries.length} primaries (${primaries.map(({ id }) => id).join(", ")})`;
-    inspector.add("endpoints", value, "at most one primary; leave out a role you are not sure of");
+    inspector.add(
+      "endpoints",
+      value,
+      "at most one primary. Omit a role that you are unsure of, and holdfast detects it",
+    );
   }
   const dialects = new Set(
     all.map(({ connector }) => connector?.dialect).filter((d) => typeof d === "string"),
   );
   if (dialects.size > 1) {
-    const allowed = "endpoints of one database, which all speak the same SQL";
+    const allowed = "one SQL dialect. All endpoints must belong to the same database";
     inspector.add("endpoints", [...dialects].join(" and "), allowed);
   }
 }
@@ -98,7 +102,7 @@ export function readTags(inspector: Inspector, path: string, value: unknown): Ta
   const tags: Record<string, string> = {};
   for (const [key, tag] of Object.entries(given)) {
     if (typeof tag === "string") tags[key] = tag;
-    else inspector.refuse(at(path, key), tag, "a text");
+    else inspector.refuse(at(path, key), tag, "a string");
   }
   return tags;
 }
@@ -134,7 +138,7 @@ export function readAddedEndpoint(
   const added = readEndpoint(inspector, "endpoint", options);
   const { id } = added.endpoint;
   if ([...endpoints.keys()].map(declaredId).includes(id)) {
-    inspector.refuse("endpoint.id", id, "an id that no other endpoint has");
+    inspector.refuse("endpoint.id", id, "a unique id");
   }
   if (added.connector?.dialect !== dialect) {
     inspector.refuse("endpoint.connector", added.connector?.dialect, dialect);

@@ -25,9 +25,9 @@ export function readHedge(
   const { after } = given;
   if (after !== undefined) {
     if (given["afterMs"] === undefined) return { after: "p95", minMs };
-    inspector.refuse(`${path}.after`, after, "one of after and afterMs, not both");
+    inspector.refuse(`${path}.after`, after, "no value with afterMs");
   } else if (given["minMs"] !== undefined) {
-    inspector.refuse(`${path}.after`, after, "p95, where minMs is given");
+    inspector.refuse(`${path}.after`, after, "p95 with minMs");
   } else if (!("afterMs" in given) && typeof value === "object") {
     inspector.refuse(path, value, '{ afterMs }, { after: "p95" } or false');
   }
@@ -48,6 +48,6 @@ export function refuseHedgeWithoutRetry(
   inspector.refuse(
     path,
     hedge,
-    "off where execution.retry.maxAttempts is 1: a hedge is the second attempt",
+    "false when execution.retry.maxAttempts is 1. A hedged read is a second attempt",
   );
 }

@@ -5,7 +5,7 @@
  */
 
 import type { ReadYourWritesSettings } from "../sessions/state.ts";
-import type { Inspector } from "../ports/inspector.ts";
+import { hideTexts, type Inspector, kindOf } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 import type { ReadYourWritesOptions } from "./types.ts";
 
@@ -31,12 +31,8 @@ function readSecrets(inspector: Inspector, secret: unknown): readonly string[] {
   if (areSecrets && list.length >= 1 && list.length <= MAX_SECRETS) return list as string[];
   inspector.add(
     "session.bookmarkSecret",
-    Array.isArray(secret)
-      ? `a list of ${secret.length} (not shown)`
-      : typeof secret === "string"
-      ? "a text (not shown)"
-      : "something else",
-    `a text of at least ${LEAST_SECRET} letters, or a list of 1 to ${MAX_SECRETS} of them`,
+    Array.isArray(secret) || typeof secret === "string" ? hideTexts(secret) : kindOf(secret),
+    `a string of at least ${LEAST_SECRET} characters, or a list of 1 to ${MAX_SECRETS} of them`,
   );
   return [];
 }

@@ -49,7 +49,11 @@ export function readReserve(options: ReserveOptions): ReserveOptions {
     const value = given[key];
     if (value === undefined) continue;
     if (typeof value !== "number" || !(value >= 0 && value <= MAX_MS)) {
-      inspector.refuse(`options.${key}`, value, `milliseconds from 1 to ${MAX_MS}, or 0: for ever`);
+      inspector.refuse(
+        `options.${key}`,
+        value,
+        `milliseconds from 1 to ${MAX_MS}, or 0 for no limit`,
+      );
     }
     limits[key] = value === 0 ? Infinity : value;
   }

@@ -151,7 +151,11 @@ function refuseWithoutCapability(
 ): void {
   const needs = (name: keyof OptionReaders, option: string, isOn = true): void => {
     if (!isOn || given[option] === undefined || has[name] !== undefined) return;
-    inspector.refuse(option, given[option], `off, or createHoldfast(options, { ${name} })`);
+    inspector.refuse(
+      option,
+      given[option],
+      `no value without its capability. Use createHoldfast(options, { ${name} })`,
+    );
   };
   needs("alerts", "alerts", given["alerts"] !== false);
   needs("sharing", "store");

@@ -16,7 +16,7 @@ import { tenantRefusal } from "../sessions/require-tenant.ts";
 import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
-import { Inspector } from "../ports/inspector.ts";
+import { Inspector, kindOf } from "../ports/inspector.ts";
 import { foldName, quoteName } from "../model/values/spelling.ts";
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
@@ -37,8 +37,7 @@ export function readSettings(
     const text = textOf(name, value);
     const allowed = whatIsAllowed(name, text);
     if (allowed === undefined) values.set(name, text ?? "");
-    else if (value === undefined || value === null) inspector.refuse(path, value, allowed);
-    else inspector.add(path, `a value of type ${typeof value}`, allowed);
+    else inspector.add(path, kindOf(value), allowed);
   };
   // A promise or a `Map` has no keys of its own, and would pass for no settings.
   const isObject = Object.prototype.toString.call(settings) === "[object Object]";
@@ -73,7 +72,7 @@ export function readRequired(
   inspector.refuse(
     "requireTenant",
     value,
-    'the name of a setting or a list, as ["role", "app.tenant"]',
+    'the name of a setting, or a list such as ["role", "app.tenant"]',
   );
   return undefined;
 }
@@ -94,8 +93,8 @@ function textOf(name: string, value: unknown): string | undefined {
 /** `undefined`: this setting is. */
 function whatIsAllowed(name: string, text: string | undefined): string | undefined {
   if (name === "" || !isSendable(name)) return "the name of a setting";
-  if (OF_THE_CONNECTION.test(name)) return "nothing: set it for the database or the login's role";
-  if (OF_THE_TRANSACTION.test(name)) return "nothing: use the options of transaction()";
+  if (OF_THE_CONNECTION.test(name)) return "no value. Set it for the database or the role";
+  if (OF_THE_TRANSACTION.test(name)) return "no value. Use the options of transaction()";
   const isText = text !== undefined && isSendable(text);
   if (name === "role") {
     // "none" means the role of the login.
@@ -103,8 +102,8 @@ function whatIsAllowed(name: string, text: string | undefined): string | undefin
   }
   if (isText) return undefined;
   return name === "search_path"
-    ? `a text, or a list of schema names of 1 to ${MAX_NAME_BYTES} bytes`
-    : "a well-formed text without NUL, a finite number or a boolean; await a promise, and JSON.stringify() an object";
+    ? `a string, or a list of schema names of 1 to ${MAX_NAME_BYTES} bytes`
+    : "a well-formed string without NUL, a finite number or a boolean. Await a promise, and JSON.stringify() an object";
 }
 
 /** UTF-8 writes every lone surrogate as the same character. */

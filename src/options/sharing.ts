@@ -83,7 +83,11 @@ export function readSharing(
   };
   const { store } = given;
   if (store !== undefined && !isStore(store)) {
-    inspector.refuse("store", store, "a store: memoryStore(), redisStore(…), durableObject(…), …");
+    inspector.refuse(
+      "store",
+      store,
+      "a store, such as memoryStore(), redisStore(…) or durableObject(…)",
+    );
   }
   return { store: store as Store | undefined, timeoutMs, coldWaitMs, rules };
 }

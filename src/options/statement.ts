@@ -10,7 +10,7 @@ import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Result } from "../model/result.ts";
 import type { Dialect } from "../model/statement.ts";
 import { isSqlFragment, nested, render, type SqlFragment } from "../statement/tag/fragment.ts";
-import { show } from "../ports/inspector.ts";
+import { kindOf, show } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
 export type Sql = string | SqlFragment;
@@ -25,7 +25,7 @@ export function readSql(
 ): GivenStatement {
   if (typeof statement !== "string") return readFragment(client, statement, params);
   if (params === undefined) return { text: statement, params: NO_PARAMS };
-  if (!Array.isArray(params)) refuseParams(params, "a list: one value for each placeholder");
+  if (!Array.isArray(params)) refuseParams(params, "a list with one value for each placeholder");
   return { text: statement, params };
 }
 
@@ -39,19 +39,19 @@ function readFragment(
   if (statement instanceof Promise) {
     const value =
       "the promise of a statement that has already run alone, and may have changed data";
-    const allowed = "a text, { text, params }, or sql`…`";
+    const allowed = "a string, { text, params }, or sql`…`";
     throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
       executed: "unknown",
     });
   }
   if (!isSqlFragment(statement)) {
     const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
-    const advice = isOfPg ? '. Give a tool that expects pg a new Pool(db) of "holdfast/pg"' : "";
-    const allowed = `a text, or a fragment made by the sql tag${advice}`;
+    const advice = isOfPg ? '. If a tool expects pg, use new Pool(db) from "holdfast/pg"' : "";
+    const allowed = `a string or an sql fragment${advice}`;
     throw new OptionError([{ path: "statement", value: show(statement), allowed }]);
   }
   if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
-    refuseParams(params, "nothing: a fragment brings its own parameters");
+    refuseParams(params, "none. An sql fragment contains its own parameters");
   }
   const { text, params: own } = render(statement, client.dialect);
   return { text, params: own, fragment: statement };
@@ -59,7 +59,7 @@ function readFragment(
 
 /** Reports the type of an invalid value, never the value itself: parameters are data. */
 function refuseParams(params: unknown, allowed: string): never {
-  const value = Array.isArray(params) ? "a list" : `a value of type ${typeof params}`;
+  const value = Array.isArray(params) ? "a list" : kindOf(params);
   throw new OptionError([{ path: "params", value, allowed }]);
 }
 
@@ -93,9 +93,7 @@ export function readBatch(
 ): GivenStatement[] {
   const isList = Array.isArray(statements);
   if (!isList || statements.length === 0 || statements.length > MAX_STATEMENTS) {
-    const value = isList
-      ? `a list of ${statements.length}`
-      : `a value of type ${typeof statements}`;
+    const value = isList ? show(statements) : kindOf(statements);
     const allowed = `a list of 1 to ${MAX_STATEMENTS} statements`;
     throw new OptionError([{ path: "statements", value, allowed }]);
   }

@@ -17,7 +17,7 @@ export function readTokens(inspector: Inspector, value: unknown): TokenSettings 
   // The name becomes part of SQL texts.
   const table: Rule = {
     test: (name) => typeof name === "string" && TABLE_NAME.test(name),
-    allowed: "a name, or schema.name: letters, digits, _",
+    allowed: "name or schema.name (letters, digits, _)",
     default: TOKEN_TABLE,
   };
   return inspector.group("tokens", value, { ...RULES.tokens, table });

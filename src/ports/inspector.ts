@@ -7,6 +7,8 @@
 import { capture } from "../model/error.ts";
 import { OptionError, type OptionProblem } from "../errors.ts";
 
+export { describeProblem } from "../model/describe-problem.ts";
+
 /** What an option may be. An empty rule allows everything. */
 export interface Rule {
   /** Its `typeof`, or several with spaces between them. `null` has none. */
@@ -131,7 +133,7 @@ export function allowedBy(
   if (allowed !== undefined) return allowed;
   if (words !== undefined) return `one of ${words.join(", ")}`;
   if (range !== undefined) return `${UNITS[unit]} from ${range.join(" to ")}`;
-  if (type === undefined) return `a text of 1 to ${maxLength} characters`;
+  if (type === undefined) return `a string of 1 to ${maxLength} characters`;
   return type === "boolean" ? "true or false" : type.split(" ").map(withArticle).join(" or ");
 }
 
@@ -161,8 +163,8 @@ export function at(path: string, key: string): string {
  */
 export function show(value: unknown): string {
   if (typeof value === "string") {
-    if (value === "") return "an empty text";
-    return value.length <= 40 && !/[:@/\\]/.test(value) ? `"${value}"` : "a text (not shown)";
+    if (value === "") return "an empty string";
+    return value.length <= 40 && !/[:@/\\]/.test(value) ? `"${value}"` : "a string (not shown)";
   }
   if (typeof value === "number" || typeof value === "boolean") return String(value);
   if (typeof value === "bigint") return `${value}n`;
@@ -171,5 +173,5 @@ export function show(value: unknown): string {
 
 /** As `show`, but no text is quoted. */
 export function hideTexts(value: unknown): string {
-  return typeof value === "string" && value !== "" ? "a text (not shown)" : show(value);
+  return typeof value === "string" && value !== "" ? "a string (not shown)" : show(value);
 }

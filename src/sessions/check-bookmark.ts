@@ -23,7 +23,7 @@ export async function verify(
   const answers = await Promise.all(signers.map((signer) => signer.verify(text, signature)));
   if (answers.includes(true)) return;
   throw new BookmarkError(
-    "options.bookmark was signed with another secret than session.bookmarkSecret, or changed on its way",
+    "options.bookmark was changed, or not signed with session.bookmarkSecret",
   );
 }
 
@@ -71,7 +71,7 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   throw new UnavailableError(
     told === "unreachable"
       ? "No primary answered, so the bookmark could not be checked: nothing is read or written"
-      : `The bookmark is of a newer primary (${bookmark.timeline}) than any that is found here (${timeline}): nothing is read or written there`,
+      : `The bookmark is from a newer primary (${bookmark.timeline}) than the current one (${timeline}): nothing is read or written there`,
     { kind: "unavailable" },
   );
 }
@@ -85,10 +85,10 @@ function whyInvalid({ client }: SessionScope, bookmark: Bookmark): string | unde
   if (!isFormer && !isOther) return undefined;
   const cluster = "former cluster, which an upgrade or a restore has replaced";
   const of = isOther
-    ? `${isFormer ? "the" : "another database than this one, or of a"} ${cluster}`
+    ? `${isFormer ? "the" : "another database, or from a"} ${cluster}`
     : `timeline ${bookmark.timeline}, but the primary is an earlier one or a restored backup, of ` +
       `timeline ${timeline}: the bookmark's writes may be gone`;
-  return `options.bookmark is of ${of}. Drop it and go on without it`;
+  return `options.bookmark is from ${of}. Continue without it`;
 }
 
 /** A time at which the writes of a checked bookmark had been made: the earliest that is known. */

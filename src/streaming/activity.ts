@@ -88,7 +88,7 @@ export class Activity implements Progress {
     if (this.waitsSince === undefined && this.idleChecks++ === IDLE_CHECKS) {
       const message =
         `A stream or COPY waited ${idleTimeoutMs} ms (idleTimeoutMs) for the application, and was ended: it has ` +
-        "committed nothing. End it when you are done, or allow it more";
+        "committed nothing. End it when you are done, or raise the limit";
       return this.stop(new DeadlineError(message, idleTimeoutMs));
     }
     this.#timer = this.#clock.background(idleTimeoutMs / IDLE_CHECKS, () => this.#checkIdle());

@@ -145,11 +145,11 @@ export function checkStatement(
     const { classification, placeholders } = planFor(client.plans, text, client.dialect);
     if (classification.statements !== 1) {
       const held = classification.statements === 0 ? "nothing" : "several";
-      throw new UsageError(`A statement of a batch is one statement, and this text holds ${held}`);
+      throw new UsageError(`Each item of a batch must be one statement, but this one has ${held}`);
     }
     if (classification.intent === "transaction") {
       throw new UsageError(
-        "A batch is a transaction as a whole: nothing in it may begin, end or mark one",
+        "A batch is a transaction, and cannot contain transaction control",
       );
     }
     return { text: placeholders.text, params: bind(placeholders, params), classification };

@@ -43,7 +43,7 @@ export function isReplacedPrimary(client: SessionClient, endpoint: HealthEndpoin
 export function transactionLost(endpoint: HealthEndpoint, error: HoldfastError): HoldfastError {
   const message =
     `${error.message}. The transaction on endpoint "${endpoint.id}" was lost before its ` +
-    "commit: nothing of it is kept";
+    "commit: nothing was written";
   const facts: ErrorFacts = {
     endpoint: endpoint.id,
     attempts: 1,

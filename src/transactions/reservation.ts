@@ -237,7 +237,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const executed = this.#mayHaveCommitted ? "unknown" : "no";
     const reason = this.#loss?.(executed);
     if (reason !== undefined && (executed === "no" || reason.executed !== "no")) return reason;
-    const message = reason?.message ?? "The connection was released meanwhile";
+    const message = reason?.message ?? "The connection was released";
     return new ClosedError(message, { executed, cause: reason });
   }
 

@@ -25,7 +25,7 @@ const UNDONE =
   "what was not committed is undone, and its locks, settings and temporary tables are gone";
 
 export function closedWith(endpoint: HealthEndpoint): Loss {
-  const message = `This holdfast was closed while a connection was reserved: ${UNDONE}`;
+  const message = `The client was closed while a connection was reserved: ${UNDONE}`;
   return (executed) => new ClosedError(message, facts(endpoint, executed));
 }
 
@@ -43,7 +43,7 @@ export function lastedTooLong(endpoint: HealthEndpoint, limitMs: number): Loss {
 export function idleTooLong(endpoint: HealthEndpoint, limitMs: number): Loss {
   const message =
     `Nothing ran on the reserved connection for ${limitMs} ms (idleTimeoutMs), and it was taken back: ` +
-    `${UNDONE}. Release it when you are done, or allow it more`;
+    `${UNDONE}. Release it when you are done, or raise the limit`;
   return (executed) => new DeadlineError(message, limitMs, facts(endpoint, executed));
 }
 
@@ -78,10 +78,9 @@ export function lostEarlier(cause: Error | undefined, what: string = LOST): Hold
   return new ClosedError(cause ? `${what}. What ended it: ${cause.message}` : what, { cause });
 }
 
-const LOST =
-  "The reserved connection is gone, and all that belonged to its session: reserve another one";
+const LOST = "The reserved connection is gone with its session: reserve another one";
 export const TRANSACTION_LOST: string =
-  "The transaction's connection was lost; nothing of it is kept and nothing more can run in it";
+  "The transaction's connection was lost; nothing was committed and nothing more can run in it";
 
 /** In place of `diedIdle`, for a caller that has reserved nothing itself. */
 export function transferLost(error: HoldfastError, endedBy: Failure): HoldfastError {
@@ -95,7 +94,7 @@ export function transferLost(error: HoldfastError, endedBy: Failure): HoldfastEr
 /** The connector has no sessions. */
 export function cannotHold(connector = ""): string {
   return `A connection of the connector "${connector}" serves one statement, or one transaction: there is no session ` +
-    "to reserve. Use db.transaction(), or an endpoint with a connector that speaks to the database itself";
+    "to reserve. Use db.transaction(), or an endpoint with a socket connector";
 }
 
 function facts({ id }: HealthEndpoint, executed: Executed): ErrorFacts {

@@ -231,5 +231,5 @@ async function microtasks(): Promise<void> {
 }
 
 const OVERLAPPED =
-  "a savepoint that ran at the same time was rolled back, and that undid writes which were no part of it. Await each " +
-  "savepoint() before you run anything else in its transaction, and inside it use the tx that its function is given";
+  "a savepoint that ran at the same time was rolled back, and that undid writes outside it. Await each " +
+  "savepoint() before you run anything else in its transaction, and inside it use its own tx";

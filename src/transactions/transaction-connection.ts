@@ -200,13 +200,13 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     this.refuseIfLost();
     const { endpoint, lease } = this;
     if (this.state === "over" || endpoint === undefined || lease === undefined) {
-      throw new ClosedError("The transaction is over: its handle must not be used after its end");
+      throw new ClosedError("The transaction is over and cannot be used");
     }
     if (this.begin === undefined && this.isReplaced(endpoint)) {
       this.lose();
       throw this.#lostBy = new UnavailableError(
-        `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: nothing of ` +
-          "it is kept",
+        `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: ` +
+          "nothing was committed",
         { attempts: 1, endpoint: endpoint.id, kind: "unavailable" },
       );
     }
@@ -383,7 +383,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 /** The error of a transaction whose deadline has passed. */
 export function tooLate(timeoutMs: number, facts: ErrorFacts): DeadlineError {
   return new DeadlineError(
-    `The transaction did not end within ${timeoutMs} ms; nothing of it is kept`,
+    `The transaction did not end within ${timeoutMs} ms; nothing was committed`,
     timeoutMs,
     facts,
   );

@@ -165,7 +165,7 @@ export class OpenTransaction {
     if (command === "ROLLBACK") {
       throw new UsageError(
         "The transaction was rolled back, not committed: a statement in it had failed, and the " +
-          "error was not thrown on. Use savepoint() around what may fail",
+          "error was caught. Use savepoint() around a statement that may fail",
       );
     }
   }
@@ -184,11 +184,11 @@ export class OpenTransaction {
     if (how === "late") return tooLate(terms.timeoutMs, facts);
     return how === "aborted"
       ? new AbortedError(
-        "The caller's signal fired during the transaction; nothing of it is kept",
+        "The caller's signal fired during the transaction; nothing was committed",
         { ...facts, cause: terms.signal?.reason },
       )
       : new ClosedError(
-        "This holdfast was closed during the transaction; nothing of it is kept",
+        "The client was closed during the transaction; nothing was committed",
         facts,
       );
   }

@@ -13,7 +13,7 @@ function twoEndpoints(): Holdfast {
 
 describe("Holdfast.failover()", () => {
   test.each([
-    ["an unknown endpoint", "a", "c", "known are a, b"],
+    ["an unknown endpoint", "a", "c", "endpoints: a, b"],
     ["one endpoint twice", "a", "a", "needs two endpoints"],
     ["a read-only endpoint", "a", "b", "declared read-only"],
   ])("rejects with USAGE instead of throwing for %s", async (_, from, to, says) => {

@@ -58,9 +58,9 @@ describe("Session in a runtime whose connections outlive a request", () => {
   });
 
   test.each([
-    [{ ctx: {} }, /options\.ctx: .+an execution context: what has a waitUntil\(\)/],
-    [{ waitUntil: 1 }, /options\.waitUntil: .+a function, and not beside ctx/],
-    [{ ctx: { waitUntil() {} }, waitUntil() {} }, /a function, and not beside ctx/],
+    [{ ctx: {} }, /options\.ctx: .+an object with waitUntil\(\)/],
+    [{ waitUntil: 1 }, /options\.waitUntil: .+a function without the ctx option/],
+    [{ ctx: { waitUntil() {} }, waitUntil() {} }, /a function without the ctx option/],
   ])("rejects the options %j", (options, says) => {
     expect(() => replicasFirst().db.session(options as never)).toThrow(says);
   });

@@ -42,7 +42,7 @@ function rejectDuplicateNames(endpoints: readonly DeclaredEndpoint[]): void {
     return [{
       path: `endpoints[${at}].connector.endpoint`,
       value: JSON.stringify(name),
-      allowed: "a unique name: pooled endpoints of the same name would share connections",
+      allowed: "a unique name. Pooled endpoints with the same name would share connections",
     }];
   });
   if (problems.length > 0) throw new OptionError(problems);

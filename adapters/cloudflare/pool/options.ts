@@ -9,7 +9,7 @@ import type { LocationHint } from "../../stores/durable-object/mod.ts";
 import type { PoolNamespace } from "./namespace.ts";
 import { Inspector, kindOf, objectWith, type Rule } from "../../../src/ports/inspector.ts";
 
-const TEXT: Rule = { maxLength: Infinity, allowed: "a text" };
+const TEXT: Rule = { maxLength: Infinity, allowed: "a string" };
 
 /** Returns all problems, so that one error message can list every invalid option. */
 export function problemsOf(connector: unknown, options: unknown): ConnectorProblem[] {
@@ -18,12 +18,11 @@ export function problemsOf(connector: unknown, options: unknown): ConnectorProbl
   if (transport === "socket" && dialect === "postgres" && transactions === true) {
     inspector.problems.push(...problems ?? []);
   } else {
-    const allowed =
-      "a connector to PostgreSQL by socket, such as postgres(url) of holdfast/postgres";
+    const allowed = "a PostgreSQL socket connector, such as postgres(url) from holdfast/postgres";
     inspector.add("", "an invalid value", allowed);
   }
   inspector.group("", options ?? {}, {
-    by: objectWith("getByName", "a Durable Object's binding, such as env.POOL: see wrangler.toml"),
+    by: objectWith("getByName", "a Durable Object's binding, such as env.POOL. See wrangler.toml"),
     shards: { unit: "count", range: [1, 100] },
     connections: { unit: "count", range: [2, 6] },
     locationHint: TEXT,

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { describeProblem } from "../../../src/ports/inspector.ts";
 import { createPoolProxy, type PoolStats } from "../../../src/entries/create-pool-proxy.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { callFailure, misbound } from "./failure.ts";
@@ -125,8 +126,8 @@ function misconfigured(problems: readonly ConnectorProblem[]): Error {
   return misbound(
     problem === undefined
       ? "pooled() does not know its endpoint: name it, pooled(connector, { by, endpoint: 'shop' }), or give it to onCloudflare's options"
-      : `pooled() cannot be used: ${
-        problem.path || "the connector"
-      } is ${problem.value}, allowed is ${problem.allowed}`,
+      : `pooled() has an invalid ${problem.path ? `option "${problem.path}"` : "connector"}: ${
+        describeProblem(problem)
+      }`,
   );
 }

@@ -136,7 +136,7 @@ export function readOptions(
   const problems: ConnectorProblem[] = [];
   const options = readRawOptions<NeonOptions>(given, OPTION_TYPES, problems);
   if (options.url === undefined && problems.length === 0) {
-    problems.push({ path: "url", value: "missing", allowed: "the endpoint's connection string" });
+    problems.push({ path: "url", value: "none", allowed: "the endpoint's connection string" });
   }
   problems.push(...timestampProblems(options.timestamp));
   if (options.types !== undefined && typeof options.types.getTypeParser !== "function") {
@@ -168,7 +168,7 @@ function targetOf(
   // For any other host, the default would send the password to `api.<domain>`, which could belong to a third party.
   if (host !== "" && options.sqlUrl === undefined && !NEON_HOST.test(host) && !isPlanetScale) {
     const allowed =
-      "a host of Neon's (….neon.tech) or PlanetScale's (….psdb.cloud), or sqlUrl beside it";
+      "a Neon (….neon.tech) or PlanetScale (….psdb.cloud) host. For another host, set sqlUrl";
     problems.push({ path: "url", value: "a host that is not Neon's", allowed });
   }
   const { authToken } = options, password = options.password ?? url.get("password");
@@ -250,7 +250,7 @@ function checkUrl(
   if (text === undefined) return;
   const allowed = `a ${secure}// URL, or ${insecure}// to this machine or a private network`;
   const refuse = (value: string): void => void problems.push({ path, value, allowed });
-  if (!URL.canParse(text)) return refuse("a text that does not parse");
+  if (!URL.canParse(text)) return refuse("a string that does not parse");
   const url = new URL(text);
   if (url.protocol === secure) return;
   if (url.protocol !== insecure) return refuse("an unsupported scheme");

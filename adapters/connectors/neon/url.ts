@@ -6,7 +6,11 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { meaningOf, readConnectionString } from "../../postgres/config/connection-string.ts";
+import {
+  describeMisspelt,
+  meaningOf,
+  readConnectionString,
+} from "../../postgres/config/connection-string.ts";
 import type { Conninfo } from "../../postgres/config/conninfo.ts";
 
 const EXAMPLE = "a URL like postgres://user:password@ep-name.region.aws.neon.tech/database";
@@ -17,10 +21,10 @@ export function readUrl(text: string, problems: ConnectorProblem[]): Conninfo {
   if (parameters === undefined) return new Map();
   for (const name of parameters.keys()) {
     // Parameters of other clients, such as their timeouts, are ignored: holdfast's own timeouts apply.
-    if (!KNOWN.has(name)) refuseUnlessForeign(name, problems);
+    if (!KNOWN.has(name)) refuseUnlessForeign(name, text, problems);
   }
   if (parameters.get("host")?.includes(",") === true) {
-    problems.push({ path: "url", value: "several hosts", allowed: "an endpoint for each" });
+    problems.push({ path: "url", value: "several hosts", allowed: "one host for each endpoint" });
   }
   return parameters;
 }
@@ -36,12 +40,12 @@ const KNOWN: ReadonlySet<string> = new Set([
  * Neon's proxy forwards no settings for HTTP requests, so the setting would apply only to transactions, which use a
  * WebSocket.
  */
-function refuseUnlessForeign(name: string, problems: ConnectorProblem[]): void {
+function refuseUnlessForeign(name: string, text: string, problems: ConnectorProblem[]): void {
   const meaning = meaningOf(name);
   if (meaning === "foreign") return;
-  // The parameter's name is not shown, because it could be part of a password.
+  // A setting's name is not shown, because it could be part of a password.
   const [value, allowed] = meaning === "setting"
-    ? ["a server setting", "a role setting (alter role ... set ...)"]
-    : ["a name that looks misspelt", `one of ${[...KNOWN].join(", ")}`];
+    ? ["a server setting", "a role setting (alter role … set …)"]
+    : [describeMisspelt(name, text), `one of ${[...KNOWN].join(", ")}`];
   problems.push({ path: "url?…", value, allowed });
 }

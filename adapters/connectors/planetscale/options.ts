@@ -109,20 +109,20 @@ export function readOptions(
     const missing = { username, password };
     for (const [path, value] of Object.entries(missing)) {
       if (value === "") {
-        problems.push({ path, value: "none", allowed: "a text, here or in the URL" });
+        problems.push({ path, value: "none", allowed: "a string, here or in the URL" });
       }
     }
   }
   if (username.includes(":")) {
     problems.push({
       path: "username",
-      value: "a text with a colon",
-      allowed: "a text without one",
+      value: "one",
+      allowed: "no colon",
     });
   }
   const { target = "primary" } = options;
   if (target !== "primary" && target !== "replica") {
-    problems.push({ path: "target", value: "an unknown value", allowed: "primary, replica" });
+    problems.push({ path: "target", value: "an unknown value", allowed: "primary or replica" });
   }
   return {
     target: {
@@ -169,7 +169,7 @@ function readUrl(text: string, problems: ConnectorProblem[]): UrlParts {
   try {
     url = new URL(text);
   } catch {
-    problems.push({ path: "url", value: "a text that does not parse", allowed: URL_ALLOWED });
+    problems.push({ path: "url", value: "a string that does not parse", allowed: URL_ALLOWED });
     return {};
   }
   if (!["mysql:", "https:", "http:"].includes(url.protocol) || url.host === "") {

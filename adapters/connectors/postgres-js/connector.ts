@@ -87,12 +87,14 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
     return [{ path: "", value: typeof options, allowed: "a URL or an object of options" }];
   }
   // `url` and a string as `transform` are options of `holdfast/postgres`. postgres.js would silently ignore them.
-  if ("url" in options) return [{ path: "url", value: "an option", allowed: "the first argument" }];
+  if ("url" in options) {
+    return [{ path: "url", value: "an option", allowed: "the URL as the first argument" }];
+  }
   if ("transform" in options && typeof options.transform === "string") {
     return [{
       path: "transform",
       value: "a string",
-      allowed: "postgres.js's own, such as postgres.camel",
+      allowed: "a postgres.js transform, such as postgres.camel",
     }];
   }
   const invalid = timestampProblems(target.options.timestamp);
@@ -102,15 +104,19 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
     // postgres.js does not export its version. `sslnegotiation` came with 3.4.8, and `batch` with 4.
     if (!Reflect.has(sql.options, "sslnegotiation") && !("batch" in sql)) {
       const value = "a release of postgres.js that reports success for a write whose commit fails";
-      return [{ path: "", value, allowed: "postgres 3.4.8 or later: npm install postgres@3.4.9" }];
+      return [{
+        path: "",
+        value,
+        allowed: "postgres 3.4.8 or later. Run npm install postgres@3.4.9",
+      }];
     }
   } catch {
     // The error is not reported, because it may quote the URL with its password.
     const allowed = "a URL and options that postgres.js accepts";
-    return [{ path: "url", value: "refused by postgres.js", allowed }];
+    return [{ path: "url", value: "ones that it refuses", allowed }];
   }
   return POOL_OPTIONS.filter((name) => name in options).map((path) => {
-    return { path, value: "an option of postgres.js's pool", allowed: "holdfast's option pool" };
+    return { path, value: "an option of postgres.js's pool", allowed: "holdfast's pool option" };
   });
 }
 

@@ -69,18 +69,18 @@ export function readOptions(
   const add = (path: string, value: string, allowed: string): void =>
     void problems.push({ path, value, allowed });
   if (url === undefined) {
-    if (problems.length === 0) add("url", "missing", "the URL of the HTTP API");
+    if (problems.length === 0) add("url", "none", "the URL of the HTTP API");
   } else {
     const problem = urlProblem(url);
     if (problem !== undefined) add("url", problem, "a URL like https://db.example.com/db");
   }
   // Checked here because `fetch` would quote an invalid header value, and thus the token, in its error.
   if (!/^[\x21-\x7e]+$/.test(token) && problems.length === 0) {
-    const value = token === "" ? "none" : "a text with blanks or control characters";
+    const value = token === "" ? "none" : "a string with spaces or control characters";
     add("token", value, "a token of the HTTP API");
   }
   if (dialect !== "postgres" && dialect !== "mysql") {
-    add("dialect", "an unknown value", "postgres, mysql");
+    add("dialect", "an unknown value", "postgres or mysql");
   }
   problems.push(...timestampProblems(timestamp));
   const base = (url ?? "").replace(/\/+$/, "");
@@ -88,7 +88,7 @@ export function readOptions(
 }
 
 function urlProblem(text: string): string | undefined {
-  if (!URL.canParse(text)) return "a text that does not parse";
+  if (!URL.canParse(text)) return "a string that does not parse";
   const { protocol, hostname, username, password, search, hash } = new URL(text);
   if (protocol !== "https:" && protocol !== "http:") return "an unsupported scheme";
   if (username !== "" || password !== "") return "a URL with a user or a password in it";

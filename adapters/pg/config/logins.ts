@@ -277,13 +277,13 @@ function connectorOf(
     problems.push({
       path: "host",
       value: "a list",
-      allowed: "one host, and others in holdfast.replicas",
+      allowed: "one host. List the others in holdfast.replicas",
     });
   }
   // In the startup message a NUL ends a value, and what follows would be read as another parameter.
   for (const [path, text] of Object.entries({ database, ...startup })) {
     if (!String(text).includes("\0")) continue;
-    problems.push({ path, value: "a NUL character", allowed: "a text without one" });
+    problems.push({ path, value: "a NUL character", allowed: "plain text" });
   }
   const isHyperdrive = isHyperdriveHost(host);
   if (isHyperdrive) warnOfCache({ cached });

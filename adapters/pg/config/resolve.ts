@@ -71,7 +71,8 @@ export function resolveReplica({ config, resolved }: Server, index: number): Ser
     throw new OptionError([{
       path: `holdfast.replicas[${index}]`,
       value: "no host",
-      allowed: "a connection string, or a configuration with a host: is the variable set here?",
+      allowed:
+        "a connection string, or a configuration with a host. Check that the variable is set",
     }]);
   }
   const { port, password, ssl, sslNegotiation: sslnegotiation } = resolved;

@@ -35,7 +35,7 @@ export function addressesOf(
   const ports = port.split(",");
   const count = Math.max(ips.length, names.length);
   if (ports.length !== 1 && ports.length !== count) {
-    const allowed = `one for all, or one for each host (${count})`;
+    const allowed = `one port, or one for each host (${count})`;
     problems.push({ path: "port", value: `${ports.length} ports`, allowed });
   }
   const addressAt = (i: number): Address => {

@@ -23,26 +23,26 @@ const ESCAPES = "%2F for /, %3F for ?, %23 for #, %40 for @ and %25 for % in nam
 
 /** Common mistakes in a connection string, as `[pattern, description, remedy]`. */
 const MISTAKES: readonly (readonly [RegExp, string, string?])[] = [
-  [/^$/, "an empty text (is its environment variable set?)"],
+  [/^$/, "an empty string (is its environment variable set?)"],
   [/^(?:undefined|null)$/, "the word undefined or null (is its environment variable set?)"],
-  [/^(?:\$\{?[\w.]+\}?|%\w+%)$/, "the name of a variable", "its value: it was not expanded"],
-  [/\0/, "a text with a NUL character", "the same without it; save a file as UTF-8, not UTF-16"],
+  [/^(?:\$\{?[\w.]+\}?|%\w+%)$/, "the name of a variable", "a URL. The variable was not expanded"],
+  [/\0/, "a string with a NUL character", "a URL. Save the file as UTF-8, not UTF-16"],
   // The curly quotes are written as escapes, because a single non-Latin-1 character makes V8 store a bundle's source
   // with two bytes per character.
   [
     /^["'`\u2018\u201c\u201e].*["'`\u2019\u201d\u201c][,;]?$/s,
-    "a text in quotation marks",
-    "the same without them",
+    "a string in quotation marks",
+    "a URL. Remove them",
   ],
   [
     /^(?:\$\s*)?psql\s/,
     "a psql command",
-    "the connection string alone, without psql and quotation marks",
+    "only the URL, without quotation marks",
   ],
   [
     /^(?:export\s+|set\s+|\$env:)?[A-Z][A-Z\d_]*\s*=|^\w*_(?:url|URL)\s*[=:]/,
     "a line that sets a variable, such as DATABASE_URL=…",
-    "only what follows the =, without quotation marks",
+    "only the URL, without quotation marks",
   ],
   [
     /^prisma(?:\+postgres)?:/i,
@@ -63,7 +63,7 @@ export function readConnectionString(
   const refuse: Refuse = (value, allowed = example, path = "url") => {
     problems.push({ path, value, allowed });
   };
-  if (text.length > MAX_LENGTH) return refuse(`a text of more than ${MAX_LENGTH} characters`);
+  if (text.length > MAX_LENGTH) return refuse(`a string of more than ${MAX_LENGTH} characters`);
   const given = text.replace(MARGIN, "");
   // A text with a valid scheme is not checked against `MISTAKES`, unless it contains a NUL character.
   const isUrl = SCHEME.test(given) && !given.includes("\0");
@@ -76,7 +76,7 @@ export function readConnectionString(
   if (/^[a-z][\w+.-]*:/i.test(given)) return refuse("an unsupported scheme");
   const pairs = readConninfo(given);
   const isConninfo = ["host", "hostaddr", "dbname", "user"].some((name) => pairs?.has(name));
-  return isConninfo ? pairs : refuse("a text that does not parse");
+  return isConninfo ? pairs : refuse("a string that does not parse");
 }
 
 type Refuse = (value: string, allowed?: string, path?: string) => undefined;
@@ -96,14 +96,14 @@ function readUrl(whole: string, refuse: Refuse): Conninfo | undefined {
       HOST_PORT.test(address) && Number(HOST_PORT.exec(address)?.[1] ?? 0) <= 65_535
     )
   ) {
-    const allowed = `host:port, and an IPv6 address in brackets; ${ESCAPES}`;
+    const allowed = `host:port, and an IPv6 address in brackets. Use ${ESCAPES}`;
     return refuse("a host or a port that does not parse", allowed);
   }
-  if (text.includes("%00")) return refuse("a URL with %00, a NUL character", "the same without it");
+  if (text.includes("%00")) return refuse("a NUL character", "a URL without %00");
   // Turn `&amp;` back into `&`. Otherwise `&amp;search_path=…` would yield the unknown parameter `amp;search_path`,
   // which is ignored.
   return readUri(text, [...new URLSearchParams(query.replace(/&(?:amp;)+/gi, "&"))]) ??
-    refuse("a URL with a broken %-escape", "%25 where a percent sign is meant");
+    refuse("a URL with a broken %-escape", "%25 for %");
 }
 
 /**
@@ -166,6 +166,17 @@ export function meaningOf(name: string): "setting" | "misspelt" | "foreign" {
   const isMisspelt = /^(?:ssl|tls)/.test(plain) ||
     CRITICAL_PARAMETERS.some((known) => distance(plain, known) <= MAX_TYPOS);
   return isMisspelt ? "misspelt" : "foreign";
+}
+
+/**
+ * Describes a misspelt parameter of the connection string `text`. Its name is left out where it may be the rest of an
+ * unescaped secret: after a parameter that holds one, or before an `@`.
+ */
+export function describeMisspelt(name: string, text = ""): string {
+  const isSafe = /^[a-z_-]+$/i.test(name) && text.includes(name) &&
+    !/(?:pas|word|pwd|token|secret|key)\w{0,9}\s*=/i.test(text.slice(0, text.lastIndexOf(name))) &&
+    !text.includes("@", text.indexOf(name));
+  return `a misspelt name (${isSafe ? `"${name}"` : "not shown"})`;
 }
 
 /** The Levenshtein distance. A result above {@link MAX_TYPOS} may be inexact. */

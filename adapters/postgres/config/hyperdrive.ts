@@ -89,20 +89,20 @@ type Options = Readonly<Partial<Record<Name | "hyperdrive" | "cached" | "fresh",
 export function bindingProblems(options: Options, isHyperdrive: boolean): ConnectorProblem[] {
   if (!isHyperdrive) {
     return (["cached", "fresh"] as const).filter((path) => options[path] !== undefined)
-      .map((path) => ({ path, value: "given", allowed: "only with hyperdrive" }));
+      .map((path) => ({ path, value: "one", allowed: "no value without hyperdrive" }));
   }
   const beside = (allowed: string) => (path: Name): ConnectorProblem[] =>
     options[path] === undefined || options.hyperdrive === undefined
       ? []
-      : [{ path, value: "given beside hyperdrive", allowed }];
+      : [{ path, value: "one", allowed }];
   const isConflict = options.fresh !== undefined && options.cached === false;
   return [
     ...(isConflict
-      ? [{ path: "cached", value: "false", allowed: "true, or nothing beside fresh" }]
+      ? [{ path: "cached", value: "false", allowed: "true or no value with fresh" }]
       : []),
-    ...PROVIDED_BY_BINDING.flatMap(beside("nothing: the binding provides it")),
+    ...PROVIDED_BY_BINDING.flatMap(beside("no value with hyperdrive. The binding provides it")),
     ...SESSION_OPTIONS.flatMap(
-      beside("nothing: sessions are shared; give it to the role (alter role … set …)"),
+      beside("no value with hyperdrive. Use alter role … set …"),
     ),
   ];
 }

@@ -229,7 +229,7 @@ const KINDS: Rules<PostgresOptions> = {
 const NOTHING: ConnectorProblem = {
   path: "",
   value: UNSET,
-  allowed: "a URL, options, or a Hyperdrive binding (is it in the Worker's configuration?)",
+  allowed: "a URL, options, or a Hyperdrive binding in the Worker's configuration",
 };
 
 /** Resolves the options. Never throws: invalid options are listed in `problems`. */
@@ -284,7 +284,7 @@ function missingAddress(
     .map((path) => ({
       path,
       value: path === "hyperdrive" ? UNBOUND : UNSET,
-      allowed: "a value, or no such option",
+      allowed: "a value",
     }));
 }
 
@@ -293,30 +293,30 @@ const UNBOUND = "undefined (is the binding in the Worker's configuration, for th
 /** Reports values that have the right type but are invalid. */
 function checkValues(options: PostgresOptions, refuse: Refuse): void {
   const { host, tls, tlsNegotiation = "postgres", followAt, credentials } = options;
-  if (host === "") refuse("host", "none", "a name, an IP or a socket's folder");
+  if (host === "") refuse("host", "none", "a host name, IP address or socket directory");
   if (options.url !== undefined && options.connectionString !== undefined) {
-    refuse("connectionString", "given beside url", "one of the two");
+    refuse("connectionString", "both", "url or connectionString");
   }
   if (tls !== undefined && typeof tls !== "object" && !isTlsMode(tls)) {
     const value = typeof tls === "string" ? "an unknown value" : JSON.stringify(tls);
     refuse("tls", value, `${TLS_MODES.join(", ")} or an object for tls.connect`);
   }
   if (tlsNegotiation !== "postgres" && tlsNegotiation !== "direct") {
-    refuse("tlsNegotiation", "an unknown value", "postgres, direct");
+    refuse("tlsNegotiation", "an unknown value", "postgres or direct");
   }
   if (followAt !== undefined && parseHostPort(followAt) === undefined) {
     refuse("followAt", "an invalid value", "host:port or [ipv6]:port");
   }
   for (const path of ["user", "password"] as const) {
     const isConflict = credentials !== undefined && options[path] !== undefined;
-    if (isConflict) refuse(path, "given beside credentials", "nothing: credentials provides it");
+    if (isConflict) refuse(path, "one", "no value with credentials");
   }
   // In the startup message a NUL ends a value, and what follows would be read as another parameter.
   const { database, user, password, applicationName } = options;
   const connection = Object.entries(options.connection ?? {}).flat().map(String).join();
   const texts = { host, database, user, password, applicationName, connection };
   for (const [path, text] of Object.entries(texts)) {
-    if (String(text).includes("\0")) refuse(path, "a NUL character", "a text without one");
+    if (String(text).includes("\0")) refuse(path, "a NUL character", "plain text");
   }
 }
 

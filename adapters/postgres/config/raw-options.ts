@@ -25,7 +25,11 @@ export function readRawOptions<T extends { readonly url?: string }>(
   // The cast is safe, because every connector's options have a string `url`.
   if (typeof given === "string") return { url: given } as Partial<T>;
   if (given instanceof Promise) {
-    problems.push({ path: "", value: "a promise", allowed: "its value: await it first" });
+    problems.push({
+      path: "",
+      value: "a promise",
+      allowed: "a URL or an object of options. Use await",
+    });
     return {};
   }
   if (typeof given !== "object" || given === null) {
@@ -46,7 +50,7 @@ export function refuseToConnect(
   problems: readonly ConnectorProblem[],
 ): (options: ConnectOptions) => Promise<Connection> {
   const paths = problems.map(({ path }) => path === "" ? "neither a URL nor an object" : path);
-  const message = `The ${name} connector's options are not usable: ${paths.join(", ")}`;
+  const message = `The ${name} connector has invalid options: ${paths.join(", ")}`;
   return () => Promise.reject(clientFailure(message, "OPTION", "connecting", "broken"));
 }
 

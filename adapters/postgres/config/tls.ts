@@ -126,14 +126,14 @@ export function readTls(conninfo: Conninfo, refuse: Refuse): TlsParts {
   const negotiation = conninfo.get("sslnegotiation");
   if (negotiation === "postgres" || negotiation === "direct") parts.tlsNegotiation = negotiation;
   else if (negotiation !== undefined) {
-    refuse("sslnegotiation", "an unknown value", "postgres, direct");
+    refuse("sslnegotiation", "an unknown value", "postgres or direct");
   }
   const binding = conninfo.get("channel_binding");
   if (binding !== undefined && !["disable", "prefer", "require"].includes(binding)) {
-    refuse("channel_binding", "an unknown value", "disable, prefer, require");
+    refuse("channel_binding", "an unknown value", "disable, prefer or require");
   }
   if (conninfo.get("gssencmode") === "require") {
-    const allowed = "sslmode=verify-full in its place: holdfast encrypts by TLS, not by GSSAPI";
+    const allowed = "disable or prefer. Use sslmode=verify-full";
     refuse("gssencmode", "require", allowed);
   }
   if (binding === "require") parts.bindsChannel = true;
@@ -156,7 +156,7 @@ export function modeOf(conninfo: Conninfo, refuse: Refuse): TlsMode | undefined 
   if (value === "require" && conninfo.get("sslaccept") === "strict") return "verify-full";
   if (isTlsMode(value)) return value;
   const mode = Object.hasOwn(SYNONYMS, value) ? SYNONYMS[value] : undefined;
-  if (mode === undefined) refuse(name, "an unknown value", TLS_MODES.join(", "));
+  if (mode === undefined) refuse(name, "an unknown value", `one of ${TLS_MODES.join(", ")}`);
   return mode;
 }
 
@@ -166,7 +166,7 @@ function readFiles(conninfo: Conninfo, refuse: Refuse): ConnectionOptions | unde
     const path = conninfo.get(name);
     if (path === undefined || (name === "sslrootcert" && path === "system")) continue;
     const content = readFile(path);
-    const allowed = `its content in the option tls: { ${option} }`;
+    const allowed = `a readable file. Pass its content as tls: { ${option} }`;
     if (content === undefined) refuse(name, "a file that cannot be read here", allowed);
     else options[option] = content;
   }

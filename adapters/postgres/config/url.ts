@@ -5,7 +5,7 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { meaningOf, readConnectionString } from "./connection-string.ts";
+import { describeMisspelt, meaningOf, readConnectionString } from "./connection-string.ts";
 import type { Conninfo } from "./conninfo.ts";
 import type { EnvironmentDefault } from "./environment.ts";
 import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
@@ -61,12 +61,17 @@ export function readUrl(
   for (const [name, value] of conninfo) {
     const known = TEXTS.find((one) => one === name);
     if (known !== undefined) parts[known] = value;
-    else if (!TLS_PARAMETERS.has(name)) readParameter(name, value, parts, refuse);
+    else if (!TLS_PARAMETERS.has(name)) readParameter([name, value], parts, refuse, text);
   }
   return parts;
 }
 
-function readParameter(name: string, value: string, parts: UrlParts, refuse: Refuse): void {
+function readParameter(
+  [name, value]: readonly [string, string],
+  parts: UrlParts,
+  refuse: Refuse,
+  text?: string,
+): void {
   switch (name) {
     case "application_name":
       parts.applicationName = value;
@@ -76,7 +81,9 @@ function readParameter(name: string, value: string, parts: UrlParts, refuse: Ref
       return;
     case "target_session_attrs":
       parts.sessionType = SESSION_TYPES.find((type) => type === value);
-      if (!parts.sessionType) refuse(name, "an unknown value", SESSION_TYPES.join(", "));
+      if (!parts.sessionType) {
+        refuse(name, "an unknown value", `one of ${SESSION_TYPES.join(", ")}`);
+      }
       return;
     case "keepalives":
       if (value === "0") parts.keepAliveMs = 0;
@@ -100,26 +107,21 @@ function readParameter(name: string, value: string, parts: UrlParts, refuse: Ref
       return;
     case "passfile":
     case "service":
-      return refuse(name, "a file", "its settings in the URL or in options");
+      return refuse(name, "a file", "settings in the URL or in options");
     case "require_auth":
     case "requirepeer":
     case "requiressl":
       return refuse(
         name,
-        "a requirement that holdfast cannot meet",
-        "sslmode=verify-full: it verifies the server",
+        "an unsupported parameter",
+        "sslmode=verify-full",
       );
-    default:
-      readOther(name, value, parts, refuse);
   }
-}
-
-/** Handles an unknown parameter. Errors show neither its name nor its value, which may be part of a secret. */
-function readOther(name: string, value: string, parts: UrlParts, refuse: Refuse): void {
   const meaning = meaningOf(name);
   if (meaning === "setting") set(parts, name, value);
-  const allowed = "sslmode, search_path, …: a name of libpq's or a setting";
-  if (meaning === "misspelt") refuse("…", "a name that looks misspelt", allowed);
+  if (meaning === "misspelt") {
+    refuse("…", describeMisspelt(name, text), "a libpq parameter or a server setting");
+  }
 }
 
 function set(parts: UrlParts, name: string, value: string): void {

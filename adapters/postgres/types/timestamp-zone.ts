@@ -20,7 +20,7 @@ export type TimestampZone = "utc" | "local";
 /** Validates the option. */
 export function timestampProblems(given: unknown): ConnectorProblem[] {
   if (given === undefined || given === "utc" || given === "local") return [];
-  return [{ path: "timestamp", value: "an unknown value", allowed: "utc, local" }];
+  return [{ path: "timestamp", value: "an unknown value", allowed: "utc or local" }];
 }
 
 /** A text with an offset, which `timestamptz` applies and `timestamp` ignores. */

@@ -69,7 +69,9 @@ export function readTransform(
   if (given === undefined) return undefined;
   if (typeof given === "string") {
     const column = CASES.get(given);
-    if (column === undefined) return refuse("", "an unknown value", [...CASES.keys()].join(", "));
+    if (column === undefined) {
+      return refuse("", "an unknown value", `one of ${[...CASES.keys()].join(", ")}`);
+    }
     const value: Transform["value"] = (one, { type }) => isJson(type) ? withKeys(one, column) : one;
     return { column, value, row: undefined };
   }
@@ -78,11 +80,11 @@ export function readTransform(
     if (part === undefined || part === null || name === "undefined") continue;
     const { from, to } = typeof part === "object" ? part as Row : { from: part, to: undefined };
     if (!/^(?:column|value|row)$/.test(name)) {
-      refuse(`.${name}`, "an unknown option", "column, value, row");
+      refuse(`.${name}`, "an unknown option", "column, value or row");
     } else if (from !== undefined && typeof from !== "function") {
       refuse(`.${name}`, `a ${typeof from}`, "a function, or { from: function }");
     } else if (to !== undefined && name !== "column") {
-      refuse(`.${name}.to`, "given", "nothing: the option types changes how values are written");
+      refuse(`.${name}.to`, "one", "no value. Use the types option");
     } else found[name] = from;
   }
   // The cast is safe: the loop has checked that each value is a function or `undefined`.

@@ -117,11 +117,11 @@ function checkOptions(options: DenoKvStoreOptions): void {
     },
     prefix: {
       test: isPrefix,
-      allowed: `1 to ${MAX_PARTS} texts of 1 to ${MAX_PART_LENGTH} characters each`,
+      allowed: `1 to ${MAX_PARTS} strings of 1 to ${MAX_PART_LENGTH} characters each`,
     },
   };
   // A `Deno.Kv` in place of `{ kv }` would silently select the default database, and so would an unknown option.
-  if ("atomic" in options) inspector.add("options", "a Deno.Kv", "an object: { kv }");
+  if ("atomic" in options) inspector.add("options", "a Deno.Kv", "{ kv }");
   else inspector.group("", options, rules);
   inspector.finish();
 }

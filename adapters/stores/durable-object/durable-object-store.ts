@@ -151,7 +151,7 @@ function raceWithCopy(rpc: Promise<Snapshot>, copy: SnapshotCopy): Promise<Snaps
 
 function checkOptions(namespace: unknown, options: object): void {
   const inspector = new Inspector(kindOf);
-  const binding = "a Durable Object's binding, such as env.HOLDFAST: see wrangler.toml";
+  const binding = "a Durable Object's binding, such as env.HOLDFAST. See wrangler.toml";
   inspector.check("namespace", namespace, objectWith("getByName", binding));
   inspector.group("", options, {
     name: { maxLength: MAX_NAME_LENGTH },

@@ -42,7 +42,7 @@ function describeFailure({ message, overloaded, remote, retryable }: RpcError): 
       "same version everywhere";
   }
   if (overloaded) return "is overloaded: more isolates report than one object can take";
-  if (remote) return "failed inside of the object: its log says why";
+  if (remote) return "failed inside the object: its log says why";
   if (retryable) return "is temporarily unreachable";
   return "was not reached: is it bound, and its class migrated (`new_sqlite_classes`)";
 }

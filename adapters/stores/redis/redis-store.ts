@@ -113,7 +113,7 @@ function checkOptions(options: RedisStoreOptions): void {
   const clients =
     "viaUpstash(…), viaIoredis(…), viaNodeRedis(…), viaBun(…), or a function of your own";
   const keys =
-    `a text of 1 to ${MAX_KEY_LENGTH} characters: one for each database whose endpoints are shared`;
+    `a string of 1 to ${MAX_KEY_LENGTH} characters. Use one for each database whose endpoints are shared`;
   inspector.group("", options, {
     client: { type: "function", allowed: clients, isRequired: true },
     key: { maxLength: MAX_KEY_LENGTH, allowed: keys, isRequired: true },

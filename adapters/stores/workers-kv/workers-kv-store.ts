@@ -190,7 +190,7 @@ function storeErrorOf(thrown: unknown, done: string): StoreError {
 
 function checkOptions(namespace: unknown, key: unknown, cacheTtl: unknown): void {
   const inspector = new Inspector(kindOf);
-  const binding = "a KV namespace's binding, such as env.HOLDFAST_KV: see wrangler.toml";
+  const binding = "a KV namespace's binding, such as env.HOLDFAST_KV. See wrangler.toml";
   inspector.check("namespace", namespace, objectWith("get", binding));
   inspector.check("key", key, { maxLength: MAX_KEY_LENGTH });
   const allowed = `a number of seconds from ${MIN_CACHE_S} to ${MAX_CACHE_S}`;

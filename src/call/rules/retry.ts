@@ -64,7 +64,7 @@ export function decide(situation: Situation): Decision {
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
   if (kind === "readOnly") return REROUTE;
   if (situation.isLasting === true && (!situation.elsewhere || situation.attempt > 1)) {
-    return fail("it would meet the same error");
+    return fail("it would fail again");
   }
   if (situation.attempt >= situation.maxAttempts) return fail("all attempts are used up");
   if (!situation.budget) return fail("the retry budget is empty");

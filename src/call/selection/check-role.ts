@@ -35,12 +35,12 @@ export function missingRole(
   operation.checksRoleOf &&= undefined;
   if (isPresumed(endpoint) && dependsOnRole(operation)) {
     if (endpoint.presumption === "askFirst" || !mayFollowQuestion(operation)) {
-      return askRoles([endpoint], operation, "it has not told its role", withdrawPresumption);
+      return askRoles([endpoint], operation, "it has not reported its role", withdrawPresumption);
     }
     operation.checksRoleOf = endpoint;
   }
   if (preference.mode !== "primaryPreferred") return undefined;
-  return askRoles(stillToAsk(operation), operation, "it has not told its role");
+  return askRoles(stillToAsk(operation), operation, "it has not reported its role");
 }
 
 /** If an endpoint fails its check, the attempt brings the error. */

@@ -148,7 +148,7 @@ function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCal
     ? "No primary was found"
     : `Endpoint "${refusing.id}" is the primary, but refuses writes (default_transaction_read_only is on for its ` +
       "whole server), and no other one was found";
-  const known = `; known are ${describeEndpoints(client)}`;
+  const known = `; endpoints: ${describeEndpoints(client)}`;
   const facts = factsOf(operation);
   if (Math.max(until, operation.now) >= operation.deadlineAt) {
     const message = `${what} within ${Math.round(operation.timeoutMs)} ms${known}`;

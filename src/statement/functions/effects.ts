@@ -17,8 +17,8 @@ const OTHER_SERVER = writing("runs statements on another server");
 const ACTS = writing("acts on the server, or is not known not to");
 const LOCK_IN_TRANSACTION = writing("takes a lock that counts on one server only");
 const LOCK_ON_CONNECTION = session("takes a lock on its connection", true);
-const LOCK_RELEASE = session("lets go a lock of its connection");
-const ON_CONNECTION = session("changes something of its connection", true);
+const LOCK_RELEASE = session("releases a lock of its connection");
+const ON_CONNECTION = session("changes its connection", true);
 const MEMORY = session("reads what its connection remembers");
 
 /** PostgreSQL's functions that take a lock of the session, release one, and set something for later statements. */

@@ -53,19 +53,19 @@ export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | 
   return isPutBack ? undefined : wordedState(pending.by, pending.leaves, dialect);
 }
 
-const KEEP = "db.reserve(), which keeps a connection for you until you release it";
+const KEEP = "db.reserve(), which keeps a connection until you release it";
 
 function wordedState(by: string, state: SessionState, dialect: Dialect): string {
   const isPostgres = dialect === "postgres";
   switch (state) {
     case "lock":
-      return `${by} takes a lock that lasts as long as its connection is yours, and that ends with this call: no connection ` +
+      return `${by} takes a lock that would end with this call: no connection ` +
         `would hold the lock. Take it on ${KEEP}` +
         (isPostgres
           ? ", or take one that lasts for a transaction: pg_advisory_xact_lock() in db.transaction()"
           : "");
     case "listen":
-      return `${by} listens on its connection, and that is yours only for this call: no notification would arrive. ` +
+      return `${by} would end with this call: no notification would arrive. ` +
         `Use db.listen(channel, listener), or listen on ${KEEP}`;
     case "setting":
       return `${by} sets something for its connection alone, and the next statement may run on another one. Set it in ` +
@@ -77,11 +77,11 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): string 
       return `${by} keeps a value on its connection, and the next statement may run on another one. Do both in one ` +
         `db.transaction(), or on ${KEEP}`;
     case "temporary":
-      return `${by} makes something that lives as long as its connection is yours, and that ends with this call. Make ` +
+      return `${by} creates something that would end with this call. Create ` +
         `and use it in one db.transaction(), or on ${KEEP}`;
     case "prepared":
       return `${by} prepares a statement on its connection, and the next one may run on another. Statements are ` +
-        `prepared for you wherever that is of use; to do it yourself, use ${KEEP}`;
+        `prepared automatically; to do it yourself, use ${KEEP}`;
     case "cursor":
       return `${by} opens a cursor on its connection, and the next statement may run on another one. Read it in one ` +
         `db.transaction(), or on ${KEEP}`;

@@ -13,7 +13,7 @@ export function identifier(...names: readonly string[]): SqlFragment {
     names.every((name) => typeof name === "string" && name !== "" && !name.includes("\0"));
   if (!usable) {
     throw new UsageError(
-      "sql.identifier wants one or more names, none of them empty or with a NUL",
+      "sql.identifier needs one or more names, none of them empty or with a NUL",
     );
   }
   return fragment(names, [], "identifier");

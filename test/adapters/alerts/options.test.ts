@@ -76,7 +76,9 @@ describe("webhook() options", () => {
 
   test("the error shows invalid numbers and hides invalid strings", () => {
     const wrong = { secret: "hunter2", attempts: 0, timeoutMs: "5" } as never;
-    expect(() => webhook(URL, wrong)).toThrow(/attempts: got 0,.*timeoutMs: got a text \(not/s);
+    expect(() => webhook(URL, wrong)).toThrow(
+      /attempts: .*got 0\..*timeoutMs: .*got a string \(not/s,
+    );
   });
 
   test.each([0, 1.5, 11, "4", NaN])("refuses %s attempts", (attempts) => {

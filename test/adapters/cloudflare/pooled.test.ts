@@ -55,7 +55,7 @@ describe("pooled()", () => {
       ],
     }));
     expect(() => holdfast({})).toThrow(OptionError);
-    expect(() => holdfast({})).toThrow(/endpoints\[1\]\.connector\.endpoint: got "a"/);
+    expect(() => holdfast({})).toThrow(/endpoints\[1\]\.connector\.endpoint: .*got "a"/);
   });
 
   test("defaults to five connections, which leaves one for cancel requests", () => {

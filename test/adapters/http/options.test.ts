@@ -42,7 +42,7 @@ describe("the options of the HTTP API", () => {
 
   test("a token that is passed in place of the options is not shown in the error", () => {
     expect(() => holdfastApp(db, "hf_secret" as never)).toThrow(
-      /options: got a text \(not shown\),/,
+      /options: .*got a string \(not shown\)\./,
     );
   });
 

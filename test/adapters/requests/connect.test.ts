@@ -53,8 +53,8 @@ test("query() with a pg-style config object fails with a pointer to new Pool(db)
 });
 
 test.each<[string, () => unknown, RegExp]>([
-  ["a variable that is not set", () => connect(undefined), /got undefined.+is the variable/],
-  ["an empty URL in a list", () => connect(["postgres://a/b", ""]), /\[1\]: got ""/],
+  ["a variable that is not set", () => connect(undefined), /got undefined.+the variable is set/],
+  ["an empty URL in a list", () => connect(["postgres://a/b", ""]), /\[1\]: .+got an empty string/],
   [
     "pool objects without a name",
     () => connect(pooled(scripted(), { by: { getByName: () => ({}) } as never })),
@@ -63,20 +63,20 @@ test.each<[string, () => unknown, RegExp]>([
   [
     "two URLs in one string",
     () => connect("postgres://app:secret@a/b,postgres://app:secret@c/b"),
-    /several URLs.+a list/,
+    /a list.+several URLs/,
   ],
   [
     "a primary and replicas by name",
     () => connect({ primary: "postgres://app:secret@a/b", replicas: [] } as never),
     /a list/,
   ],
-  ["an empty list", () => connect([]), /endpoints/],
+  ["an empty list", () => connect([]), /an empty list/],
   ["MySQL", () => connect("mysql://app:secret@host/shop"), /"holdfast\/planetscale"/],
-  ["two addresses", () => connect("postgres://a/b", "postgres://c/d" as never), /are a list/],
+  ["two addresses", () => connect("postgres://a/b", "postgres://c/d" as never), /For several URLs/],
   [
     "an unset connectionString",
     () => connect({ connectionString: undefined as never }),
-    /is the variable/,
+    /the variable is set/,
   ],
   ["an option of pg", () => connect("postgres://a/b", { max: 3 } as never), /pool: \{ max \}/],
   [

@@ -19,7 +19,7 @@ const CASES: Readonly<Record<errors.ErrorCode, Case>> = {
   OPTION: {
     error: new errors.OptionError(problems),
     status: 400,
-    says: { problems: [{ path: "timeoutMs", message: "got -1, allowed is 0 to 10" }] },
+    says: { problems: [{ path: "timeoutMs", message: "expected 0 to 10, but got -1" }] },
   },
   USAGE: { error: new errors.UsageError("m"), status: 400 },
   PARAMETER: { error: new errors.ParameterError("m", 2, 1), status: 400 },

@@ -21,7 +21,7 @@ interface Waiting extends Stage {
 /** The code and the message of an error. */
 type Ending = readonly [code: string, message: string];
 
-const CLOSED: Ending = ["CLOSED", "This holdfast was closed before the call could be finished"];
+const CLOSED: Ending = ["CLOSED", "The client was closed before the call finished"];
 
 interface Wait {
   readonly what: string;
@@ -58,7 +58,7 @@ const WAITS: readonly Wait[] = [
     aborted: ["ABORTED", "The caller's signal fired while the call waited for an endpoint"],
     late: [
       "DEADLINE",
-      "No primary was found within 100 ms; known are a (unknown), b (unknown), c (replica)",
+      "No primary was found within 100 ms; endpoints: a (unknown), b (unknown), c (replica)",
     ],
   },
   {
@@ -73,7 +73,7 @@ const WAITS: readonly Wait[] = [
     aborted: ["ABORTED", "The caller's signal fired while the call waited for an endpoint"],
     late: [
       "DEADLINE",
-      "No primary was found within 100 ms; known are a (primary, circuit open: connect ECONNREFUSED), b (replica), c (replica)",
+      "No primary was found within 100 ms; endpoints: a (primary, circuit open: connect ECONNREFUSED), b (replica), c (replica)",
     ],
   },
   {
@@ -122,7 +122,7 @@ const WAITS: readonly Wait[] = [
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "a" (it has not told its role)',
+      'The deadline of 100 ms passed while the call waited for a connection on endpoint "a" (it has not reported its role)',
     ],
   },
   {
@@ -139,7 +139,7 @@ const WAITS: readonly Wait[] = [
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (it has not told its role)',
+      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (it has not reported its role)',
     ],
   },
   {
@@ -193,7 +193,7 @@ const WAITS: readonly Wait[] = [
       "DEADLINE",
       "The primary did not report its replication position within 100 ms, which a bookmark needs",
     ],
-    closed: ["CLOSED", "This holdfast was closed before the call could begin"],
+    closed: ["CLOSED", "The client was closed before the call could begin"],
   },
 ];
 

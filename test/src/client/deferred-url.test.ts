@@ -14,17 +14,20 @@ const DEFERRED = { deferUrlCheck: true };
 const REFUSED = { code: "OPTION", executed: "no" };
 
 describe.each([
-  ["postgres", connectPostgres],
-  ["neon", connectNeon],
-  ["planetscale", connectPlanetscale],
-])("connect() of holdfast/%s", (_, connect) => {
-  const unset = [undefined, "", [undefined, undefined], { url: undefined }] as never[];
+  ["postgres", connectPostgres, "postgres://app:secret@db.invalid/shop"],
+  ["neon", connectNeon, "postgres://app:secret@ep-a.aws.neon.tech/shop"],
+  ["planetscale", connectPlanetscale, "mysql://app:secret@db.invalid/shop"],
+])("connect() of holdfast/%s", (_, connect, url) => {
+  const unset = [undefined, "", [undefined, undefined], { url: undefined }, [], [
+    { url: undefined },
+    "",
+  ]] as never[];
 
   test.each(unset.map((target) => [target]))("the error for %j names the option", (target) => {
     expect(() => connect(target)).toThrow("{ deferUrlCheck: true }");
   });
 
-  test.each([...unset, [], "placeholder"].map((target) => [target]))(
+  test.each([...unset, "placeholder"].map((target) => [target]))(
     "with %j every call fails with the OptionError",
     async (target) => {
       await using db = connect(target, { ...DEFERRED, readPreference: "secondary" });
@@ -43,6 +46,43 @@ describe.each([
     },
   );
 
+  test.each([undefined, "", { url: undefined } as never])(
+    "the error for %j beside a URL says to set it or leave it out",
+    async (missing) => {
+      const advice = /\[1\].+Set it, or .+\.filter\(Boolean\)/;
+      expect(() => connect([url, missing])).toThrow(advice);
+      expect(() => connect([{ url }, missing])).toThrow(advice);
+      expect(() => connect([url, missing])).not.toThrow(/deferUrlCheck|secret/);
+      expect(() => connect([missing, url])).toThrow(/\[0\].+Set it/);
+      await using db = connect([url, missing], DEFERRED);
+      await expect(db.query("select 1")).rejects.toThrow(advice);
+    },
+  );
+
+  test("a filtered list works without its optional target", async () => {
+    await using db = connect([scripted(), undefined, ""].filter(Boolean), {
+      readPreference: "secondaryPreferred",
+    });
+    expect((await db.query("select 1")).servedBy).toBe("db1");
+    await connect([url, undefined].filter(Boolean)).close();
+  });
+
+  test("a filtered list without any URL asks for one", async () => {
+    const none = [undefined, ""].filter(Boolean);
+    const says = /expected a connection string.+got an empty list/;
+    expect(() => connect(none)).toThrow(says);
+    await using db = connect(none, DEFERRED);
+    await expect(db.query("select 1")).rejects.toThrow(says);
+  });
+
+  test.each([{ id: "a", url }, { role: "primary", url }, { id: "a", connector: scripted() }])(
+    "the error for the options of an endpoint says what to write (%#)",
+    (endpoint) => {
+      expect(() => connect([endpoint as never]))
+        .toThrow(/connect\(\[primary, replica\]\).+createHoldfast\(\{ endpoints/);
+    },
+  );
+
   test("another invalid option is still thrown at once", () => {
     expect(() => connect(undefined, { ...DEFERRED, pool: { max: 0 } })).toThrow("pool.max");
   });
@@ -51,7 +91,7 @@ describe.each([
 test("the option changes nothing if all targets are valid, and no target is used if one is missing", async () => {
   const primary = scripted();
   await using partial = connectPostgres([primary, undefined], DEFERRED);
-  await expect(partial.query("select 1")).rejects.toThrow("connect([…])[1]: got undefined");
+  await expect(partial.query("select 1")).rejects.toThrow("Invalid connect([…])[1]: ");
   expect(primary.connects).toBe(0);
   await using db = connectPostgres(primary, DEFERRED);
   expect((await db.query("select 1")).servedBy).toBe("db");

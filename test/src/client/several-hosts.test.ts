@@ -289,14 +289,14 @@ describe("several hosts appear as one endpoint", () => {
     db.release("main");
     expect(await where(READ)).toBe("b");
     const again = { id: "main", connector: over({ a, b, c }) };
-    expect(() => db.addEndpoint(again)).toThrow("no other endpoint has");
+    expect(() => db.addEndpoint(again)).toThrow("a unique id");
     await clock.runUntil(db.removeEndpoint("main"));
     expect(a.open + b.open + c.open).toBe(0);
     db.addEndpoint(again);
     expect(await where(WRITE)).toBe("b");
     await clock.runUntil(db.removeEndpoint("copy"));
     await expect(db.removeEndpoint("main")).rejects.toThrow("is the last one");
-    expect(() => db.isolate("other")).toThrow(/known are main$/);
+    expect(() => db.isolate("other")).toThrow(/endpoints: main$/);
     expect(told(stage, "circuit")).toEqual([
       "main b closed isolated by hand",
       "main b isolated closed by hand",

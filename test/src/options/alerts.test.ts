@@ -96,11 +96,11 @@ describe("HoldfastOptions.alerts", () => {
       "alerts.rules[1].clearAt: 51",
       "alerts.rules[2].clearAt: 49",
       "alerts.rules[3].until: an unknown option",
-      "alerts.rules[3].name: a text (not shown)",
-      "alerts.rules[3].says: an empty text",
+      "alerts.rules[3].name: a string (not shown)",
+      "alerts.rules[3].says: an empty string",
       "alerts.rules[4]: 7",
       'alerts.rules[1].name: "queue"',
-      "alerts.deliver: a text (not shown)",
+      "alerts.deliver: a string (not shown)",
     ]);
   });
 

@@ -52,7 +52,7 @@ describe("readBookmark()", () => {
   });
 
   test("rejects a newer format version with a specific message", () => {
-    expect(() => readBookmark("hf2.1.2.3")).toThrow(/newer holdfast/);
+    expect(() => readBookmark("hf2.1.2.3")).toThrow(/newer version of holdfast/);
   });
 
   test("rejects arbitrary strings without echoing them", () => {

@@ -37,9 +37,9 @@ describe("hedge", () => {
     [true, "hedge: an object"],
     [{}, 'hedge: { afterMs }, { after: "p95" } or false'],
     [{ after: "p99" }, "hedge.after: one of p95"],
-    [{ after: "p95", afterMs: 5 }, "hedge.after: one of after and afterMs, not both"],
-    [{ minMs: 5 }, "hedge.after: p95, where minMs is given"],
-    [{ afterMs: 5, minMs: 5 }, "hedge.after: p95, where minMs is given"],
+    [{ after: "p95", afterMs: 5 }, "hedge.after: no value with afterMs"],
+    [{ minMs: 5 }, "hedge.after: p95 with minMs"],
+    [{ afterMs: 5, minMs: 5 }, "hedge.after: p95 with minMs"],
     [{ afterMs: 5, beforeMs: 5 }, "hedge.beforeMs: one of afterMs, after, minMs"],
   ])("refuses %j", (hedge, problem) => {
     expect(problemsOf(() => resolve(hedge))).toEqual([problem]);
@@ -49,7 +49,7 @@ describe("hedge", () => {
 
   test("is rejected if the retry strategy allows only one attempt", () => {
     const execution = { retry: RetryStrategy.none() };
-    expect(problemsOf(() => resolve({ afterMs: 5 }, execution))[0]).toMatch(/^hedge: off where/);
+    expect(problemsOf(() => resolve({ afterMs: 5 }, execution))[0]).toMatch(/^hedge: false when/);
     expect(problemsOf(() => resolve(false, execution))).toEqual([]);
   });
 

@@ -31,11 +31,11 @@ describe("invalid options", () => {
     })).toEqual(
       [
         "sessions: an unknown option",
-        "endpoints[0].id: an empty text",
+        "endpoints[0].id: an empty string",
         "endpoints[0].weight: -1",
         'endpoints[0].role: "king"',
         "endpoints[1].tags.region: 5",
-        "endpoints[1].connector: a text (not shown)",
+        "endpoints[1].connector: a string (not shown)",
         'execution.timeout.queryMs: "5"',
         "execution.retry.maxAttempts: 0",
         "execution.retry.initialDelayMs: undefined",

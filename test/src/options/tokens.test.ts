@@ -69,7 +69,7 @@ describe("a call's idempotency key", () => {
     "may not be %j, and is not shown",
     (idempotencyKey) => {
       expect(check({ idempotencyKey })).toEqual([
-        "options.idempotencyKey: what is no key (not shown)",
+        "options.idempotencyKey: another value",
       ]);
     },
   );

@@ -181,7 +181,7 @@ describe("a bookmark", () => {
     "an invalid bookmarkSecret is rejected without being shown: %j",
     (bookmarkSecret) => {
       const make = () => placed({ session: { bookmarkSecret: bookmarkSecret as string[] } });
-      expect(make).toThrow(/session\.bookmarkSecret: got .*allowed is a text of at least 16/);
+      expect(make).toThrow(/session\.bookmarkSecret: expected a string of at least 16/);
       expect(make).not.toThrow(/short|horse/);
     },
   );

@@ -167,8 +167,8 @@ describe.each([
     expect(error.code).toBe("BOOKMARK");
     expect(error.message).toContain(
       newSystem
-        ? "is of the former cluster"
-        : "is of timeline 3, but the primary is an earlier one",
+        ? "is from the former cluster"
+        : "is from timeline 3, but the primary is an earlier one",
     );
   });
 

@@ -57,7 +57,7 @@ describe("a query", () => {
   ])("that needs an enclosing transaction is rejected with the reason: %s", async (text, name) => {
     const error = await caught(soloStage().db.query(text));
     expect(error).toBeInstanceOf(UsageError);
-    expect(error.message).toMatch(new RegExp(`^${name} acts on the transaction it runs in`));
+    expect(error.message).toMatch(new RegExp(`^${name} needs a transaction`));
   });
 });
 

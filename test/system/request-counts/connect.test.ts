@@ -19,9 +19,9 @@ describe.each([
   });
 
   test.each([
-    ["an unset variable", () => connect([url, undefined]), /\[1\].*is the variable set/],
+    ["an unset variable", () => connect([url, undefined]), /\[1\].*Set it/],
     ["a misplaced option", () => connect(url, { fetch } as object), /connect\({ url, fetch }\)/],
-    ["a URL of the other dialect", () => connect(other), /connect\(url\) of "holdfast\//],
+    ["a URL of the other dialect", () => connect(other), /Use "holdfast\//],
     ["joined URLs", () => connect(`${url},${url}`), /connect\(\[primary, replica\]\)/],
   ])("explains %s, without the password", (_what, create, advice) => {
     expect(create).toThrow(advice);

@@ -42,9 +42,9 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
   test("a transaction or a reserved connection refuses the statement of a later session", async () => {
     const system = db.session();
     const asOther = (on: Parameters<typeof who>[0]) => db.withSession(() => who(on), as("t2"));
-    await expect(db.transaction(asOther)).rejects.toThrow("of the session that began it");
+    await expect(db.transaction(asOther)).rejects.toThrow("role and settings of its session");
     await db.withSession(async () => {
-      await expect(db.reserve(asOther)).rejects.toThrow("of the session that began it");
+      await expect(db.reserve(asOther)).rejects.toThrow("role and settings of its session");
       expect(await system.transaction(who)).toEqual(NOBODY);
     }, as("t1"));
   });
@@ -98,7 +98,7 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     for (const next of [{}, as("t2")]) {
       await db.withSession(() => pool.query("begin").then(() => who(pool)), as("t1"));
       await expect(db.withSession(() => who(pool), next)).rejects.toThrow(
-        "of the session that began it",
+        "role and settings of its session",
       );
       expect(await who(pool)).toEqual(NOBODY);
     }

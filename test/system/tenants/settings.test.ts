@@ -114,7 +114,7 @@ describe.skipIf(missing)("a session's role and settings", () => {
       await client.query("rollback");
       client.release();
       await pool.end();
-      expect(seen).toMatch("of the session that began it");
+      expect(seen).toMatch("role and settings of its session");
     });
 
     test("a statement that would outlive the settings' transaction is rejected", async () => {

@@ -82,5 +82,8 @@ test("maximum-length strings of repeated tokens are parsed without hanging", () 
 
 test("a string over the maximum length is rejected without parsing", () => {
   const { problems } = readOptions(`postgres://h/?password=${SECRET}`.padEnd(MAX_LENGTH + 1, "x"));
-  expect(problems).toMatchObject([{ path: "url", value: "a text of more than 131072 characters" }]);
+  expect(problems).toMatchObject([{
+    path: "url",
+    value: "a string of more than 131072 characters",
+  }]);
 });

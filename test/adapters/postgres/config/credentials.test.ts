@@ -96,8 +96,8 @@ describe.skipIf(missing)(`rotating credentials ${missing ?? ""}`, () => {
     expect(problems).toEqual([
       {
         path: "user",
-        value: "given beside credentials",
-        allowed: "nothing: credentials provides it",
+        value: "one",
+        allowed: "no value with credentials",
       },
     ]);
   });

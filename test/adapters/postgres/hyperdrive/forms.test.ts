@@ -50,11 +50,13 @@ test("the error for an undefined binding points to the Worker's configuration", 
     () => connect(postgres(unbound, { cached: false })),
     () => connect({ hyperdrive: unbound, cached: false }),
   ];
-  for (const call of calls) expect(call).toThrow(/^1 option .*in the Worker's configuration/s);
+  for (const call of calls) expect(call).toThrow(/^Invalid .*in the Worker's configuration.*$/);
 });
 
 test("connect() passes cached on, and refuses it where it would have no effect", () => {
   expect(() => connect({ url: URL_OF_BINDING }, { cached: false })).not.toThrow();
-  expect(() => connect({ url: PLAIN }, { cached: false })).toThrow("only with hyperdrive");
-  expect(() => connect(postgres(PLAIN), { cached: false })).toThrow("give it to the connector");
+  expect(() => connect({ url: PLAIN }, { cached: false })).toThrow("no value without hyperdrive");
+  expect(() => connect(postgres(PLAIN), { cached: false })).toThrow(
+    "Use postgres(binding, { cached })",
+  );
 });

@@ -145,7 +145,7 @@ describe("denoKvStore() options", () => {
   test("all invalid options are reported in one error", () => {
     const wrong = { kv: "state.sqlite", prefix: ["a".repeat(101)] } as never;
     expect(() => denoKvStore(wrong)).toThrow(
-      "2 options are not usable:\n  kv: got a string, allowed is a Deno.Kv",
+      "Invalid kv: expected a Deno.Kv",
     );
   });
 

@@ -244,14 +244,14 @@ describe("redisStore()", () => {
   test("reports all invalid options at once", () => {
     const make = (): unknown => redisStore({ client: "redis://u:secret@h" as never, key: "" });
     expect(make).toThrow(OptionError);
-    expect(make).toThrow(/client: .*viaUpstash[^]*key: got 0 characters/);
+    expect(make).toThrow(/client: .*viaUpstash[^]*key: .*got 0 characters/);
     expect(make).not.toThrow(/secret/);
   });
 
   test("requires a key, because applications may share one Redis", () => {
     // @ts-expect-error the key is missing
     const make = (): unknown => redisStore({ client: () => Promise.resolve("") });
-    expect(make).toThrow(/key: got undefined.*one for each database/);
+    expect(make).toThrow(/key: .*got undefined.*one for each database/);
   });
 
   test("a client passed to the wrong via…() function is a type error", () => {
