@@ -145,7 +145,9 @@ function valueTest(
     const isRaised = report?.routine === "exec_stmt_raise";
     const isConstant = isFree && !(isRaised && touchesValue) && isInsideWord(before, value, after);
     // Only the author of a function quotes constants. Other servers and parsers quote data.
-    if (isConstant && isRaised) return false;
+    if (isRaised && (isConstant || text === message && isInsideCode(before, value, after))) {
+      return false;
+    }
     const quotation = quotations.find(({ index, 0: all }) =>
       index < start && start < index + all.length
     );
@@ -173,6 +175,15 @@ function isInsideWord(before: string, value: string, after: string): boolean {
       ? /^[1-9]\d{0,4}$/.test(word)
       : value.length < 10 || word.length < Math.min(16, value.length + 3))
   );
+}
+
+/**
+ * Whether a short word is a part of a code that applications match, such as "already_paid". Inside a sentence the last
+ * part does not count, because that is where a function appends a value: "no schema tenant_acme".
+ */
+function isInsideCode(before: string, value: string, after: string): boolean {
+  return /^[a-z]{1,9}$/i.test(value) &&
+    (after.startsWith("_") || /^\w+_$/.test(before) && /^(?::|$)/.test(after));
 }
 
 /** The parts of a word before and after a value in it. */

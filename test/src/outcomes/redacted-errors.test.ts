@@ -101,13 +101,21 @@ describe.skipIf(whyNoCluster())("the errors of a real server", () => {
     ["НЕДОСТАТОЧНО СРЕДСТВ", "СРЕД"],
     ["E1001: no funds", "100"],
     ["you can't pay", "can"],
+    ["already_paid", "paid"],
+    ["USER_NOT_FOUND", "USER"],
+    ["not_admin: ask the owner", "admin"],
+    ["the order_id is missing", "order"],
   ])("keep the raised constant %j beside the parameter %j", async (message, value) => {
     expect(await raised(message, value)).toBe(message);
   });
 
   test.each([
     ["no funds in %s", "fund"],
-    ["funds_%s", "fund"],
+    ["no schema tenant_%s", "acme"],
+    ["not_admin: %s", "ann"],
+    ["%s: no_funds", "ann"],
+    ["key_%s", "opensesame"],
+    ["%s_key", "hunter2"],
     ["%s's funds", "Ann"],
     ["user%s", "Ann"],
     ["ID%s", "secret"],
