@@ -159,7 +159,7 @@ function selectValues<T extends string>(
   const names = allowed.map((name) => name.toLowerCase());
   const wrong = values.find((value) => !names.includes(value));
   if (wrong === undefined) return allowed.filter((name) => values.includes(name.toLowerCase()));
-  throw new Error(`${flag} is ${JSON.stringify(wrong)}, allowed are ${names.join(", ")}`);
+  throw new Error(`${flag} is ${JSON.stringify(wrong)}, but must be one of ${names.join(", ")}`);
 }
 
 /** Resolves `cold`, an alias of the `worker` benchmark. */
@@ -169,5 +169,5 @@ function resolveAlias(value: string): string {
 
 function callerCount(value: string): number {
   if (/^[1-9]\d*$/.test(value)) return Number(value);
-  throw new Error(`--callers is ${JSON.stringify(value)}, allowed is a whole number from 1`);
+  throw new Error(`--callers is ${JSON.stringify(value)}, but must be a whole number from 1`);
 }

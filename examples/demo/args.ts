@@ -90,7 +90,7 @@ export function parse(argv: readonly string[]): Command {
     const number = /^\d+$/.test(String(text)) ? Number(text) : Number.NaN;
     if (number >= min && number <= max) return number;
     problems.push(
-      `--${name} is ${JSON.stringify(text)}, allowed is a whole number ${min} to ${max}`,
+      `--${name} is ${JSON.stringify(text)}, but must be a whole number from ${min} to ${max}`,
     );
     return fallback;
   };

@@ -1,5 +1,14 @@
 /**
- * Which of two running primaries takes the writes: the table under "Split brain" in `docs/failover.md`.
+ * Which of two running primaries takes the writes. The newer server is the promoted one. In outline, the first of these
+ * facts that holds decides:
+ *
+ * 1. An operator or holdfast's own failover has chosen one: that one.
+ * 2. More replicas follow the newer, or the older is read-only and has no more transactions: the newer.
+ * 3. The newer is a restored backup with fewer transactions, or more replicas follow the older: the older.
+ * 4. The older was started after the promotion: the newer.
+ * 5. The older has run all along, is writable, and has more transactions: the older.
+ * 6. The older has written almost nothing since, as after a freeze, and the newer has taken writes: the newer.
+ * 7. Otherwise neither.
  *
  * The servers' reports decide, so that all clients agree. What a client has seen earlier never leads it to another server
  * than they do: it settles what they leave open, and it stops the writes where it contradicts them.

@@ -29,7 +29,7 @@ describe("parse()", () => {
     (text) => {
       const said = message(parse([`--seconds=${text}`]));
       expect(said).toContain(`--seconds is ${JSON.stringify(text)}`);
-      expect(said).toContain("a whole number 12 to 3600");
+      expect(said).toContain("a whole number from 12 to 3600");
     },
   );
 
@@ -43,7 +43,7 @@ describe("parse()", () => {
       options: { serve: true, port: 4_711, seconds: 120 },
     });
     expect(message(parse(["--port=4711"]))).toBe("--port needs --serve");
-    expect(message(parse(["--serve", "--port=0"]))).toContain("a whole number 1 to 65535");
+    expect(message(parse(["--serve", "--port=0"]))).toContain("a whole number from 1 to 65535");
     expect(message(parse(["--serve", "--json"]))).toContain("--json");
   });
 

@@ -12,7 +12,9 @@ describe("the demo's command line", () => {
     expect(await demo("--seconds", "1", "--json")).toEqual({
       code: 2,
       stdout: "",
-      stderr: expect.stringContaining('--seconds is "1", allowed is a whole number 12 to 3600'),
+      stderr: expect.stringContaining(
+        '--seconds is "1", but must be a whole number from 12 to 3600',
+      ),
     });
   });
 

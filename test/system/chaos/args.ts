@@ -58,7 +58,7 @@ export function parse(argv: readonly string[], draw: () => number): Command {
     if (values.help) return { kind: "help" };
     const { by } = values;
     if (by !== "holdfast" && by !== "operator") {
-      throw new Error(`--by is ${JSON.stringify(by)}, allowed are holdfast and operator`);
+      throw new Error(`--by is ${JSON.stringify(by)}, but must be holdfast or operator`);
     }
     const options: ChaosOptions = {
       minutes: number("minutes", values.minutes, 0.05, MAX_MINUTES),
@@ -76,11 +76,11 @@ export function parse(argv: readonly string[], draw: () => number): Command {
 function number(name: string, text: string, least: number, most: number): number {
   const value = text.trim() === "" ? Number.NaN : Number(text);
   if (value >= least && value <= most) return value;
-  throw new Error(`--${name} is ${JSON.stringify(text)}, allowed is ${least} to ${most}`);
+  throw new Error(`--${name} is ${JSON.stringify(text)}, but must be ${least} to ${most}`);
 }
 
 function whole(name: string, text: string, most: number): number {
   const value = number(name, text, 1, most);
   if (Number.isInteger(value)) return value;
-  throw new Error(`--${name} is ${JSON.stringify(text)}, allowed are whole numbers`);
+  throw new Error(`--${name} is ${JSON.stringify(text)}, but must be whole numbers`);
 }

@@ -14,7 +14,7 @@ test("--event and --way select a subset", () => {
 
 test("an unknown name is rejected with a list of the allowed names", () => {
   expect(parse(["--way", "pgpool"]))
-    .toBe('--way is "pgpool", allowed are nodes, url, haproxy, pgbouncer');
+    .toBe('--way is "pgpool", but must be one of nodes, url, haproxy, pgbouncer');
 });
 
 test("--update is rejected for a partial run", () => {

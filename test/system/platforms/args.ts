@@ -60,7 +60,9 @@ export function chosen<T extends string>(
 ): readonly T[] {
   const unknown = given?.find((name) => !all.some((known) => known === name));
   if (unknown !== undefined) {
-    throw new Error(`--${option} is ${JSON.stringify(unknown)}, allowed are ${all.join(", ")}`);
+    throw new Error(
+      `--${option} is ${JSON.stringify(unknown)}, but must be one of ${all.join(", ")}`,
+    );
   }
   return all.filter((name) => given?.includes(name) ?? true);
 }

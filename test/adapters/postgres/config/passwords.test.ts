@@ -74,7 +74,8 @@ describe.skipIf(missing)(`passwords ${missing ?? ""}`, () => {
 
   /** Stops the clock that the waits are measured by; the result moves it on. */
   function stopClock(): (ms: number) => void {
-    let now = performance.now();
+    // A whole number, because the rounding error of a fraction can turn a wait of 10 s into "11 s".
+    let now = Math.ceil(performance.now());
     vi.spyOn(performance, "now").mockImplementation(() => now);
     return (ms) => now += ms;
   }
