@@ -67,9 +67,14 @@ export function isOfWorkersPage({ where }: Block): boolean {
   return where.startsWith("docs/workers.md:");
 }
 
-/** Whether it is of the platforms page, whose blocks are servers (test/package/docs/platforms-page.test.ts). */
-export function isOfPlatformsPage({ where }: Block): boolean {
-  return where.startsWith("docs/platforms.md:");
+/** Whether it is a named file of the platforms page: part of a server (test/package/docs/platforms-page.test.ts). */
+export function isPlatformFile({ where, text }: Block): boolean {
+  return where.startsWith("docs/platforms.md:") && text.startsWith("// ");
+}
+
+/** Whether it needs a framework, in which `npm run test:latest` runs it. */
+export function needsFramework({ where, text }: Block): boolean {
+  return where.startsWith("docs/frameworks.md:") && /from "(?!holdfast)/.test(text);
 }
 
 /**

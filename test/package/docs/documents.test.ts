@@ -26,9 +26,10 @@ import {
   isEdgeRoute,
   isExcerpt,
   isForDeno,
-  isOfPlatformsPage,
   isOfWorkersPage,
+  isPlatformFile,
   isWorker,
+  needsFramework,
 } from "./blocks.ts";
 import { nameOf, NODE, pageOf, programOf, runExample, whyNoNode20 } from "./programs.ts";
 import { FILES, resetDatabase, startServers, whyNoPgvector } from "./servers.ts";
@@ -39,7 +40,7 @@ for (const reason of [missing, whyNoNode20(), whyNoPgvector()]) if (reason) cons
 const blocks = documents().flatMap(blocksIn).filter((block) => !isOfWorkersPage(block));
 const examples = [...blocks, ...examplesInSources()].filter((block) =>
   ["ts", "js"].includes(block.language) && !isWorker(block) && !isForDeno(block) &&
-  !isOfPlatformsPage(block)
+  !isPlatformFile(block) && !needsFramework(block)
 );
 /** A block that begins with `-- name.sql` is a file that examples can read. `shop.sql` has their tables and rows. */
 const sqlFiles = new Map(blocks.flatMap(({ text }) => {
@@ -155,7 +156,7 @@ describe("README.md and docs/", () => {
   test("have shell blocks of npm commands only", () => {
     const shell = blocks.filter(({ language }) => language === "sh").map(({ text }) => text);
     expect(shell.length).toBeGreaterThan(0);
-    for (const text of shell) expect(text).toMatch(/^npm (ci|test|run|install)\b.*\n$/);
+    for (const text of shell) expect(text).toMatch(/^npm (ci|test|run|install|pack)\b.*\n$/);
   });
 
   test("have no block in a language that no test checks", () => {

@@ -20,12 +20,13 @@ beforeAll(async () => {
 }, 240_000);
 afterAll(() => project?.[Symbol.dispose]());
 
-/** The page's route that imports `entry`, and the two blocks after it. */
+/** The page's route that imports `entry`, and the installation and the schema in the two blocks after it. */
 function exampleOf(page: string, entry: string): Record<"route" | "install" | "schema", string> {
   const blocks = blocksIn(page);
   const at = blocks.findIndex((block) => isEdgeRoute(block) && block.text.includes(`"${entry}"`));
-  const [route = "", install = "", schema = ""] = blocks.slice(at).map(({ text }) => text);
-  return { route, install, schema };
+  const textIn = (language: string): string =>
+    blocks.slice(at, at + 3).find((block) => block.language === language)?.text ?? "";
+  return { route: textIn("ts"), install: textIn("sh"), schema: textIn("sql") };
 }
 
 /** Bundles a route, and returns a function that sends it a request. Each request gets a new isolate. */
@@ -33,7 +34,7 @@ async function deploy(
   { route, install }: Record<"route" | "install", string>,
   environment: EdgeEnvironment,
 ): Promise<(init: RequestInit) => Promise<Response>> {
-  const packages = install.trim().split(" ").slice(3);
+  const packages = install.trim().split(" ").slice(2).filter((name) => name !== "holdfast");
   linkPackages(project.folder, packages);
   const code = await bundleForEdge(route, project.folder, { globalName: "route" });
   for (const name of packages) unlinkSync(join(project.folder, "node_modules", name));
@@ -83,7 +84,7 @@ test.skipIf(whyNoCluster()).each([
     expect(await addAndList(example, { env, hosts })).toEqual(NOTES);
 
     const { route } = exampleOf("docs/vercel.md", "holdfast/neon");
-    const send = await deploy({ route, install: "npm install holdfast" }, { env, hosts });
+    const send = await deploy({ route, install: "" }, { env, hosts });
     expect(JSON.parse(await (await send({ method: "GET" })).text())).toEqual(NOTES);
   },
 );

@@ -1,18 +1,17 @@
 /**
  * The recipes of `docs/platforms.md`, unchanged, beside the packed package and over a primary and replicas that have
- * stopped replaying. Deno and Bun are real. Netlify and Nuxt are not installed, so small servers call their handlers.
+ * stopped replaying. Deno and Bun are real. Netlify is not installed, so small servers call its handler.
  */
 
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ROOT } from "../../../scripts/step.ts";
 import type { Running } from "../../adapters/command/process.ts";
 import { type Cluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { CERTIFICATE } from "../../system/workerd/certificate.ts";
 import { installPacked, type PackedProject } from "../packed.ts";
-import { blocksIn, isForDeno } from "./blocks.ts";
+import { blocksIn, isForDeno, isPlatformFile } from "./blocks.ts";
 import { resetDatabase, startServers } from "./servers.ts";
 import { commandsIn, responseOf, shell } from "./shell.ts";
 
@@ -23,7 +22,7 @@ const PAGE = "docs/platforms.md";
 const DENO = "deno run --allow-net --allow-env";
 const SUPABASE = "supabase/functions/users/index.ts";
 
-const [install, ...recipes] = blocksIn(PAGE);
+const recipes = blocksIn(PAGE).filter(isPlatformFile);
 /** Each recipe is a file, and begins with its name. */
 const files = new Map(
   recipes.map(({ text, where }) => [/^\/\/ (\S+)\n/.exec(text)?.[1] ?? where, text]),
@@ -42,28 +41,15 @@ const STAND_INS = {
   "netlify-edge.js": `
     import { fetch } from "./netlify.js";
     Deno.serve(fetch);`,
-  // Nuxt 4 runs on h3 1, and imports its functions automatically.
-  "nuxt.js": `
-    import { createServer } from "node:http";
-    import { createApp, defineEventHandler, readRawBody, toNodeListener } from "h3-1";
-    Object.assign(globalThis, { defineEventHandler, readRawBody });
-    const { default: handler } = await import("./server/api/users.ts");
-    createServer(toNodeListener(createApp().use(handler))).listen(process.env.PORT, "127.0.0.1");`,
 };
 
-test("the page installs this version, and has no recipe that is not run here", () => {
-  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
-    readonly version: string; // our own manifest
-  };
-  expect(install?.text).toBe(`npm install ./holdfast-${version}.tgz\n`);
-  expect(commandsIn(PAGE, /^bun add/)).toEqual([`bun add ./holdfast-${version}.tgz`]);
+test("the page has no recipe that is not run here", () => {
   expect([...files.keys()]).toEqual([
+    "app.ts",
     "deno-app.ts",
     "bun-app.ts",
     SUPABASE,
     "netlify/functions/users.ts",
-    "server/utils/db.ts",
-    "server/api/users.ts",
   ]);
 });
 
@@ -72,7 +58,7 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
   let project: PackedProject;
 
   beforeAll(async () => {
-    project = await installPacked(["h3-1", "@hono/node-server"]);
+    project = await installPacked(["@hono/node-server"]);
     cluster = await startServers();
     const schema = blocksIn("docs/queries.md").find(({ text }) => text.startsWith("-- shop.sql"));
     await resetDatabase(cluster, schema?.text ?? "");
@@ -159,12 +145,5 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
   ])("the Netlify %s reads its writes", async (name, command) => {
     await using server = await serve(command);
     expect(await addAndList(server, name)).toContainEqual({ name });
-  });
-
-  test("the Nuxt route reads its writes, and its client loads without the URLs", async () => {
-    await succeed("env -u DATABASE_URL -u REPLICA_URL node server/utils/db.ts");
-    await succeed("esbuild nuxt.js --bundle --packages=external --format=esm --outfile=built.js");
-    await using server = await serve("node built.js");
-    expect(await addAndList(server, "Nuxt")).toContainEqual({ name: "Nuxt" });
   });
 });
