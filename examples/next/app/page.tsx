@@ -1,16 +1,17 @@
 import { desc } from "drizzle-orm";
-import { orm, reading, writing } from "../database";
+import { orm } from "../database";
 import { notes } from "../schema";
+import { inSession } from "../session";
 
 async function write(form: FormData): Promise<void> {
   "use server";
   const text = form.get("text");
   if (typeof text !== "string") return;
-  await writing(() => orm.insert(notes).values({ text: text.slice(0, 1_000) }));
+  await inSession(() => orm.insert(notes).values({ text: text.slice(0, 1_000) }));
 }
 
 export default async function Notes() {
-  const found = await reading(() => orm.select().from(notes).orderBy(desc(notes.id)).limit(100));
+  const found = await inSession(() => orm.select().from(notes).orderBy(desc(notes.id)).limit(100));
   return (
     <main>
       <h1>Notes</h1>
