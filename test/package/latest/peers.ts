@@ -1,8 +1,6 @@
 /**
- * `npm run test:latest`: installs the packed package beside the newest release of every peer, and of the tools that the docs
+ * Installs the packed package beside the newest release of every peer, and of the tools that the docs
  * name, and runs a short program for each against real servers; then beside old releases of the peers.
- * It asks the registry, whose answers move, so CI does not
- * run it. The last line is `N passed, N failed`.
  */
 
 import assert from "node:assert/strict";
@@ -19,9 +17,7 @@ import { startDouble as startPlanetscale } from "../../adapters/connectors/plane
 import { startMysql } from "../../adapters/connectors/planetscale/mysql.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../../system/workerd/workerd.ts";
 import { newestDrizzle1, OLD_RELEASES, ON_DRIZZLE_1, PROGRAMS, TOOLS } from "./packages.ts";
-
-/** A limit against a hang, for an installation too. */
-const MAX_STEP_MS = 600_000;
+import { MAX_STEP_MS, stepIn, versionsIn } from "./steps.ts";
 
 using project = await installPacked([]);
 const { folder } = project;
@@ -72,35 +68,7 @@ function tool(name: string, ...args: string[]): Promise<string> {
   return must(process.execPath, join("node_modules", ".bin", name), ...args);
 }
 
-function versionsOf(names: readonly string[]): string {
-  return names.map((name) => {
-    const text = readFileSync(join(folder, "node_modules", name, "package.json"), "utf8");
-    return `${name} ${(JSON.parse(text) as { readonly version: string }).version}`; // npm's format
-  }).join(", ");
-}
-
-let passed = 0;
-let failed = 0;
-
-/** Runs one step, and prints how it went with the versions of its packages. */
-async function step(
-  title: string,
-  names: readonly string[],
-  work: () => Promise<unknown>,
-): Promise<boolean> {
-  try {
-    await work();
-    console.log(`ok      ${[title, versionsOf(names)].filter(Boolean).join(": ")}`);
-    passed++;
-    return true;
-  } catch (error) {
-    const printed = error instanceof Error && "stdout" in error ? String(error.stdout) : "";
-    const installed = names.length === 0 ? "" : `: ${versionsOf(names)}`;
-    console.log(`FAILED  ${title}${installed}\n${String(error)}\n${printed}`);
-    failed++;
-    return false;
-  }
-}
+const step = stepIn.bind(undefined, folder);
 
 /** Without `--force` or `--legacy-peer-deps`, so that a peer range that is too narrow fails. */
 function install(...specifiers: string[]): Promise<string> {
@@ -124,7 +92,7 @@ async function tryWorker(): Promise<void> {
 
 /** With the command of the client's version. It would download the schema engine, which only migrations need. */
 async function generatePrismaClient(): Promise<void> {
-  await install(versionsOf(["@prisma/client"]).replace(/.* /, "prisma@"));
+  await install(versionsIn(folder, ["@prisma/client"]).replace(/.* /, "prisma@"));
   const blocks = [
     'generator client {\n provider = "prisma-client-js"\n}',
     'datasource db {\n provider = "postgresql"\n}',
@@ -191,6 +159,3 @@ for (const { install: old, expected } of OLD_RELEASES) {
     );
   }
 }
-
-console.log(`${passed} passed, ${failed} failed`);
-process.exitCode = failed === 0 ? 0 : 1;

@@ -4,7 +4,7 @@ import process from "node:process";
 import type { Holdfast } from "holdfast";
 import { type ClientOptions, connect } from "holdfast/postgres";
 
-/** A variable that `main.ts` has set. */
+/** A variable that `peers.ts` has set. */
 export function setting(name: string): string {
   const value = process.env[name];
   if (value === undefined) throw new Error(`${name} is not set: use npm run test:latest`);

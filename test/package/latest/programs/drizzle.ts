@@ -3,14 +3,14 @@ import { eq, sql } from "drizzle-orm";
 import { drizzle as overPg } from "drizzle-orm/node-postgres";
 import { pgTable, serial, text } from "drizzle-orm/pg-core";
 import { createHoldfast } from "holdfast";
-import { drizzle, drizzleMySql } from "holdfast/drizzle";
+import { drizzle, drizzleMySql, type HoldfastPgDatabase } from "holdfast/drizzle";
 import { Pool } from "holdfast/pg";
 import { planetscale } from "holdfast/planetscale";
 import { open, setting } from "./database.ts";
 
 const notes = pgTable("notes", { id: serial().primaryKey(), text: text().notNull() });
 await using db = open();
-const orm = drizzle(db);
+const orm = drizzle(db) satisfies HoldfastPgDatabase;
 const [added] = await orm.transaction((tx) =>
   tx.transaction((inner) => inner.insert(notes).values({ text: "Drizzle" }).returning())
 );
