@@ -11,7 +11,7 @@ import process from "node:process";
 import { promisify } from "node:util";
 import { ROOT, run } from "../../../scripts/step.ts";
 import { startCluster, startPooler } from "../../support/cluster/mod.ts";
-import { installPacked } from "../packed.ts";
+import { installPacked, tarball } from "../packed.ts";
 import { startDouble as startNeon } from "../../adapters/connectors/neon/double.ts";
 import { startDouble as startPlanetscale } from "../../adapters/connectors/planetscale/double.ts";
 import { startMysql } from "../../adapters/connectors/planetscale/mysql.ts";
@@ -121,7 +121,9 @@ writeFileSync(
   JSON.stringify({ name: "latest", main: "worker.ts", compatibility_date: COMPATIBILITY_DATE }),
 );
 
-const alone = readFileSync(join(folder, "package.json"));
+// The project is a copy, in which npm's relative path to the tarball leads nowhere.
+const dependencies = { holdfast: `file:${await tarball()}` };
+const alone = JSON.stringify({ private: true, type: "module", dependencies });
 
 /** Installs into a project that has nothing but holdfast. */
 function installAnew(...specifiers: string[]): Promise<string> {
