@@ -16,7 +16,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ROOT, run } from "../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../support/cluster/mod.ts";
-import { fileIn } from "./docs/files.ts";
+import { fileIn } from "./docs/blocks.ts";
 import { shell } from "./docs/shell.ts";
 import { startRegistry } from "./examples/npm-registry.ts";
 import { installPacked, tarball } from "./packed.ts";

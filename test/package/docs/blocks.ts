@@ -35,6 +35,14 @@ export function blocksIn(file: string): readonly Block[] {
   return blocksOf(readFileSync(join(ROOT, file), "utf8"), file);
 }
 
+/** The text of the block that begins with the comment `// name`, without that line. */
+export function fileIn(page: string, name: string): string {
+  const title = `// ${name}\n`;
+  const block = blocksIn(page).find(({ text }) => text.startsWith(title));
+  if (block === undefined) throw new Error(`${page} has no block for ${name}`);
+  return block.text.slice(title.length);
+}
+
 /** The examples in the comments of the sources that are whole programs: they import `holdfast`. */
 export function examplesInSources(): readonly Block[] {
   return globSync(["mod.ts", "src/**/*.ts", "adapters/**/*.ts"], { cwd: ROOT })

@@ -161,7 +161,11 @@ describe("README.md and docs/", () => {
 
   test("have no block in a language that no test checks", () => {
     // What a long run printed (`text`) is kept as it was; nobody can run it again for a test.
-    const languages = new Set(blocks.map(({ language }) => language));
+    // installs.test.ts and examples/worker-folders.test.ts use the README's two configuration files.
+    const others = blocks.filter(({ where, language }) =>
+      !(where.startsWith("README.md") && language === "jsonc")
+    );
+    const languages = new Set(others.map(({ language }) => language));
     expect([...languages].filter((one) => !["ts", "js", "sql", "sh", "txt", "text"].includes(one)))
       .toEqual([]);
   });

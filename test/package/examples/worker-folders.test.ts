@@ -7,7 +7,7 @@ import { hashToken, newToken } from "../../../adapters/http/mod.ts";
 import { ROOT } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
-import { fileIn } from "../docs/files.ts";
+import { fileIn } from "../docs/blocks.ts";
 import { commandsIn, responseOf, shell, whyNoProgram } from "../docs/shell.ts";
 import { installPacked } from "../packed.ts";
 

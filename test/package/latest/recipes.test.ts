@@ -10,10 +10,12 @@ import { fileOf } from "./recipes/recipe.ts";
 
 test("every block of docs/frameworks.md is a file of an application", () => {
   const used = Object.values(FRAMEWORKS).flatMap(({ files }) => Object.values(files));
-  expect(blocksIn("docs/frameworks.md").filter(({ text }) => !used.includes(text))).toEqual([]);
+  expect(
+    blocksIn("docs/frameworks.md").filter(({ text }) => !used.includes(text.replace(/^.*\n/, ""))),
+  ).toEqual([]);
 });
 
 test("examples/next has the manual's helper", () => {
-  const helper = fileOf("session.ts").replace(/^.*\n/, "").replace('"./db"', '"./database"');
+  const helper = fileOf("session.ts").replace('"./db"', '"./database"');
   expect(readFileSync(join(ROOT, "examples/next/session.ts"), "utf8")).toContain(helper);
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../../scripts/step.ts";
-import { blocksIn } from "../../docs/blocks.ts";
+import { fileIn } from "../../docs/blocks.ts";
 import { commandsIn } from "../../docs/shell.ts";
 
 export interface Recipe {
@@ -45,9 +45,7 @@ export function rowOf(framework: string): { readonly file: string; readonly line
 
 /** The block of docs/frameworks.md that begins with this file's name. */
 export function fileOf(name: string): string {
-  const block = blocksIn(PAGE).find(({ text }) => text.startsWith(`// ${name}\n`));
-  assert.ok(block, `${PAGE} has no ${name}`);
-  return block.text;
+  return fileIn(PAGE, name);
 }
 
 /** The page's first piece of code that matches. */

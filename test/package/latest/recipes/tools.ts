@@ -1,8 +1,10 @@
-/** Programs around the one-line recipes of docs/use-with.md. */
+/** Programs around the recipes of docs/use-with.md. */
 
+import { blocksIn } from "../../docs/blocks.ts";
 import { codeOf, type Recipe } from "./recipe.ts";
 
 const PAGE = "docs/use-with.md";
+const MIKRO_ORM = blocksIn(PAGE).find(({ text }) => text.includes("MikroORM"))?.text ?? "";
 
 function programWith(packages: readonly string[], text: string): Recipe {
   const imports = `import assert from "node:assert/strict";\nimport pg from "holdfast/pg";\n`;
@@ -44,6 +46,21 @@ export const TOOL_RECIPES: Readonly<Record<string, Recipe>> = {
     assert.equal((await payload.findByID({ collection: "notes", id })).text, "rope");
     assert.ok("holdfast" in payload.db.pool);
     process.exit(); // Payload never releases its first client`,
+  ),
+  "mikro-orm": programWith(
+    ["@mikro-orm/postgresql", "kysely", "pg-cursor", "@types/pg-cursor", "postgres-array"],
+    `import { EntitySchema } from "@mikro-orm/postgresql";
+    import { connect } from "holdfast/postgres";
+    const db = connect(process.env.DATABASE_URL);
+    const User = new EntitySchema<{ name: string }>({
+      name: "User", tableName: "users", properties: { name: { type: "text", primary: true } },
+    });
+    const entities = [User];
+    ${MIKRO_ORM.replace('import pg from "holdfast/pg";', "")}
+    await orm.em.fork().transactional((em) => em.insert(User, { name: "Ann" }));
+    assert.equal(await orm.em.fork().count(User, { name: "Ann" }), 1);
+    await orm.close();
+    await db.close();`,
   ),
   "db0": programWith(
     ["db0"],
