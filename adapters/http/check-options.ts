@@ -35,7 +35,7 @@ export function checkOptions(options: HttpApiOptions): void {
     const path = `options.tokens[${index}]`;
     inspector.check(`${path}.name`, name, { maxLength: Infinity, allowed: "a string" });
     if (!isTokenHash(hash)) {
-      inspector.refuse(`${path}.hash`, hash, "the result of hashToken(), not the token itself");
+      inspector.refuse(`${path}.hash`, hash, "a hash from hashToken() or `npx holdfast token`");
     }
     if (!Array.isArray(scopes) || !scopes.every((scope) => fits(scope, { words: SCOPES }))) {
       inspector.add(`${path}.scopes`, String(scopes), `any of ${SCOPES.join(", ")}`);

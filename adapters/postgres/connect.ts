@@ -58,7 +58,7 @@ export function connect(
     connectorOptions: "tls password prepare types timestamp transform",
     misplaced: {
       statement_timeout: "connect({ url, statementTimeoutMs })",
-      ssl: "connect({ url, tls })",
+      ssl: "connect({ url, tls }) or sslmode in the URL",
     },
     ifUnset: IF_UNSET,
     ownOptions: CACHE_OPTIONS,

@@ -58,7 +58,7 @@ export function History({ stats, at }: { stats: Stats; at: number }): JSX.Elemen
         />
       ))}
       <TimeAxis spanMs={spanMs} />
-      <EntryList entries={entries} initialRows={INITIAL_ROWS} emptyText="No change is known." />
+      <EntryList entries={entries} initialRows={INITIAL_ROWS} emptyText="No changes recorded." />
     </section>
   );
 }

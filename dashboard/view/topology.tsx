@@ -26,7 +26,7 @@ export function Topology({ state, stats, admin }: TopologyProps): JSX.Element {
           <button type="button" onClick={() => admin.confirm({ kind: "add" })}>Add endpoint</button>
         )}
       </header>
-      <p class="none">Score, queries, latency and pool are of this process.</p>
+      <p class="none">Score, queries, latency and pool refer to this process.</p>
       <div class="columns" aria-hidden="true">
         {["", "State", "Score", "Queries per second", "Latency, p95", "Pool", "Lag", ""]
           .map((name, index) => <span key={index}>{name}</span>)}

@@ -216,7 +216,7 @@ export function noEndpointError(
     return new UnavailableError(among.length === 1 ? cause : cause + others, facts);
   }
   return new NoEndpointError(
-    `There is no endpoint to go to: ${wanted} is needed; endpoints: ${map}${
+    `There is no suitable endpoint: ${wanted} is needed; endpoints: ${map}${
       adviceFor(client.topology.members, operation)
     }`,
     facts,

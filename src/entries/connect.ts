@@ -135,12 +135,14 @@ function listed(connector: Connector, index: number, all: readonly Connector[]):
 
 /** Options of other drivers that users pass by mistake, each with its correct form. */
 const MISPLACED: Readonly<Record<string, string>> = {
+  replicas: "connect([primary, replica])",
   max: "pool: { max }",
   min: "pool: { min }",
   idleTimeoutMillis: "pool: { idleTimeoutMs }",
   idle_timeout: "pool: { idleTimeoutMs }",
   connectionTimeoutMillis: "pool: { acquireTimeoutMs }",
   query_timeout: "execution: { timeout: { queryMs } }",
+  timeout: "execution: { timeout: { queryMs } }",
   timeoutMs: "execution: { timeout: { queryMs } }",
 };
 
@@ -177,6 +179,11 @@ function checkTarget(driver: Driver, target: unknown, path: string): NonNullable
       "a URL. Use connect([primary, replica]), or createHoldfast({ endpoints: [{ id, role, connector }] })";
     throw error("an endpoint's options", allowed);
   }
+  for (const name of ["pool", "readPreference", "store"]) {
+    if (url && Reflect.get(target, name)) {
+      throw error("a misplaced option", `connect(url, { ${name} })`);
+    }
+  }
   const text = typeof target === "string" || target instanceof URL ? String(target) : "";
   if (driver.dialect === "postgres" && text.startsWith("mysql:")) {
     const allowed = 'a PostgreSQL URL. Use "holdfast/planetscale"';
@@ -189,6 +196,6 @@ function checkTarget(driver: Driver, target: unknown, path: string): NonNullable
   if (
     /^(?:postgres|mysql)[^?]*,\s*(?:postgres(?:ql)?|mysql):\/\//.test(text) ||
     Object.hasOwn(target, "primary") || Object.hasOwn(target, "replicas")
-  ) throw error("several URLs", "one URL or a list. Use connect([primary, replica])");
+  ) throw error("several URLs", "a URL. Use connect([primary, replica])");
   return target;
 }

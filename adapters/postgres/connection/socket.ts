@@ -190,7 +190,7 @@ function accepts(bytes: Buffer, tls: TlsPlan & { readonly on: true }): boolean {
   if (tls.orClear) return false;
   throw connectFailure(
     "ERR_TLS_NOT_OFFERED",
-    'The server has no TLS. If the network is trusted, use sslmode=disable in the URL, or tls: "disable", and leave out channel_binding=require',
+    'The server has no TLS. If the network is trusted, use sslmode=disable in the URL, or tls: "disable", and remove any channel_binding=require',
   );
 }
 

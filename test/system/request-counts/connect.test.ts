@@ -21,6 +21,16 @@ describe.each([
   test.each([
     ["an unset variable", () => connect([url, undefined]), /\[1\].*Set it/],
     ["a misplaced option", () => connect(url, { fetch } as object), /connect\({ url, fetch }\)/],
+    [
+      "replicas as an option",
+      () => connect(url, { replicas: [url] } as object),
+      /\[primary, replica\]/,
+    ],
+    [
+      "a client's option beside the URL",
+      () => connect({ url, pool: {} } as never),
+      /connect\(url, { pool }\)/,
+    ],
     ["a URL of the other dialect", () => connect(other), /Use "holdfast\//],
     ["joined URLs", () => connect(`${url},${url}`), /connect\(\[primary, replica\]\)/],
   ])("explains %s, without the password", (_what, create, advice) => {
