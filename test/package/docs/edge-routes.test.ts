@@ -34,7 +34,7 @@ async function deploy(
   { route, install }: Record<"route" | "install", string>,
   environment: EdgeEnvironment,
 ): Promise<(init: RequestInit) => Promise<Response>> {
-  const packages = install.trim().split(" ").slice(2).filter((name) => name !== "holdfast");
+  const packages = install.trim().split(" ").slice(2);
   linkPackages(project.folder, packages);
   const code = await bundleForEdge(route, project.folder, { globalName: "route" });
   for (const name of packages) unlinkSync(join(project.folder, "node_modules", name));

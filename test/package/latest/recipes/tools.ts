@@ -4,7 +4,9 @@ import { blocksIn } from "../../docs/blocks.ts";
 import { codeOf, type Recipe } from "./recipe.ts";
 
 const PAGE = "docs/use-with.md";
-const MIKRO_ORM = blocksIn(PAGE).find(({ text }) => text.includes("MikroORM"))?.text ?? "";
+
+const blockWith = (word: string): string =>
+  blocksIn(PAGE).find(({ text }) => text.includes(word))?.text ?? "";
 
 function programWith(packages: readonly string[], text: string): Recipe {
   const imports = `import assert from "node:assert/strict";\nimport pg from "holdfast/pg";\n`;
@@ -56,11 +58,24 @@ export const TOOL_RECIPES: Readonly<Record<string, Recipe>> = {
       name: "User", tableName: "users", properties: { name: { type: "text", primary: true } },
     });
     const entities = [User];
-    ${MIKRO_ORM.replace('import pg from "holdfast/pg";', "")}
+    ${blockWith("MikroORM").replace('import pg from "holdfast/pg";', "")}
     await orm.em.fork().transactional((em) => em.insert(User, { name: "Ann" }));
     assert.equal(await orm.em.fork().count(User, { name: "Ann" }), 1);
     await orm.close();
     await db.close();`,
+  ),
+  "prisma": programWith(
+    ["@prisma/orm-postgres"],
+    `import * as builder from "@prisma/orm-postgres/contract-builder";
+    import { connect } from "holdfast/postgres";
+    await using db = connect(process.env.DATABASE_URL);
+    const requiredCapabilities = [...builder.postgres15, ...builder.postgresDriver];
+    const contract = builder.defineContract({ requiredCapabilities }, ({ field, model, type }) => ({
+      models: { User: model("User", { fields: { name: field.column(type.String()).id() } }).sql({ table: "users" }) },
+    }));
+    ${blockWith("@prisma/orm-postgres")}
+    await prisma.orm.public.User.create({ name: "Ann" });
+    assert.deepEqual((await db.query("table users")).rows, [{ name: "Ann" }]);`,
   ),
   "db0": programWith(
     ["db0"],
