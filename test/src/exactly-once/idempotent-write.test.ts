@@ -232,7 +232,7 @@ describe("an exactlyOnce transaction", () => {
     const s = scene({ commit: [failure()], touch: [found("another's")] });
     const error = await errorOf(s, run(s));
     expect(error).toMatchObject({ code: "AMBIGUOUS_WRITE", token: TOKEN });
-    expect(error.message).toContain("did not come to its end");
+    expect(error.message).toContain("did not finish");
   });
 
   test("is AMBIGUOUS_WRITE with its token at the deadline, after a single COMMIT", async () => {
