@@ -63,12 +63,12 @@ test.each<[string, () => unknown, RegExp]>([
   [
     "two URLs in one string",
     () => connect("postgres://app:secret@a/b,postgres://app:secret@c/b"),
-    /a list.+several URLs/,
+    /several URLs.+\[primary, replica\]/,
   ],
   [
     "a primary and replicas by name",
     () => connect({ primary: "postgres://app:secret@a/b", replicas: [] } as never),
-    /a list/,
+    /\[primary, replica\]/,
   ],
   ["an empty list", () => connect([]), /an empty list/],
   ["MySQL", () => connect("mysql://app:secret@host/shop"), /"holdfast\/planetscale"/],
