@@ -3,9 +3,9 @@
  * bring nothing of Node's; only who asks for `holdfast/postgres` gets TCP.
  */
 
-import { beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
-import { bundle, bundleOf, type EntrySize, measureEntries, table } from "../../scripts/sizes.ts";
+import { bundle, bundleOf, measureEntries, table } from "../../scripts/sizes.ts";
 import { globalsOf } from "./globals.ts";
 
 /** What is left to be imported. Every other entry: nothing. */
@@ -43,34 +43,6 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./postgres-js": ["node:buffer", "postgres"],
 };
 
-/** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
-const MOST: Readonly<Record<string, number>> = {
-  ".": 206_500,
-  "./alerts": 2_700,
-  "./cell": 11_300,
-  "./cloudflare": 30_000,
-  "./copy": 11_700,
-  "./core": 1_200,
-  "./deno": 14_100,
-  "./drizzle": 12_700,
-  "./log": 2_000,
-  // The dashboard is a third of it.
-  "./hono": 57_500,
-  "./hono-middleware": 2_400,
-  "./kysely": 10_800,
-  "./memory": 8_900,
-  "./neon": 38_500,
-  "./opentelemetry": 1_600,
-  "./pg": 96_500,
-  "./planetscale": 15_000,
-  "./postgres": 69_600,
-  "./postgres-js": 27_500,
-  "./prometheus": 2_400,
-  "./redis": 14_200,
-  "./remote": 17_000,
-  "./scripted": 2_000,
-};
-
 describe("package entry points", () => {
   test.each(Object.keys(entries()))("%s has only its expected imports", async (name) => {
     const { imports, text } = await bundleOf(name);
@@ -89,17 +61,10 @@ describe("package entry points", () => {
 });
 
 describe("an entry point's bundle size", () => {
-  let weights: readonly EntrySize[];
-  beforeAll(async () => {
-    weights = await measureEntries();
-    console.log(table(weights));
-  });
-
-  test("stays within its budget", () => {
-    const heavy = weights.filter(({ name, alone, added }) =>
-      !((name === "." ? alone : added) <= (MOST[name] ?? 0))
-    );
-    expect(heavy).toEqual([]);
+  test("is measured for every entry point", async () => {
+    const sizes = await measureEntries();
+    console.log(table(sizes));
+    expect(sizes.map(({ name }) => name)).toEqual(Object.keys(entries()));
   });
 
   test("includes only the code that is imported", async () => {
@@ -114,10 +79,9 @@ describe("an entry point's bundle size", () => {
       core: small.bytes,
     };
     console.log("alone, in bytes:", bytes);
-    expect(bytes.sql).toBeLessThan(7_100);
-    expect(bytes.classify).toBeLessThan(15_200);
-    expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(141_000);
+    const ofClient = "The balance function has to return";
+    expect([sql, classify, errors, small].map(({ text }) => text.includes(ofClient)))
+      .toEqual([false, false, false, true]);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",

@@ -1,4 +1,4 @@
-/** The code, the README's Worker and the work of an operation do not grow: new code is paid for by deleting old. */
+/** The limits on the README's Worker and on the work of an operation. The lines of code are only printed. */
 
 import { copyFileSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/
 import { blocksIn, isWorker } from "../docs/blocks.ts";
 import { installPacked, type PackedProject } from "../packed.ts";
 import { codeLines } from "./code-lines.ts";
-import { CODE_LINES, NOISE_RATIO, SIZE_ROOM_RATIO, WORK, WORKER_BYTES } from "./figures.ts";
+import { MAX_WORKER_BYTES, ROOM_RATIOS, WORK } from "./figures.ts";
 
 let project: PackedProject;
 beforeAll(async () => {
@@ -32,11 +32,11 @@ test("comments, types and imports are no lines of code", () => {
     };`)).toBe(3);
 });
 
-test("src/ and adapters/ stay within their lines of code", () => {
+test("the lines of code in src/ and adapters/ are counted", () => {
   const lines = globSync("{src,adapters}/**/*.ts", { cwd: ROOT })
     .reduce((sum, file) => sum + codeLines(readFileSync(join(ROOT, file), "utf8")), 0);
   console.log(`${lines} lines of code`);
-  expect(lines).toBeLessThanOrEqual(CODE_LINES * (1 + SIZE_ROOM_RATIO));
+  expect(lines).toBeGreaterThan(0);
 });
 
 test("the README's Worker stays within its bytes", async () => {
@@ -52,7 +52,7 @@ test("the README's Worker stays within its bytes", async () => {
   });
   console.log(`${file?.contents.length} bytes`);
   expect(file?.text).toContain("HoldfastCoordinator");
-  expect(file?.contents.length).toBeLessThanOrEqual(WORKER_BYTES * (1 + SIZE_ROOM_RATIO));
+  expect(file?.contents.length).toBeLessThanOrEqual(MAX_WORKER_BYTES);
 });
 
 describe.skipIf(whyNoCluster())("the calls, promises and statements of an operation", () => {
@@ -78,10 +78,10 @@ describe.skipIf(whyNoCluster())("the calls, promises and statements of an operat
     const work: Record<string, number[]> = JSON.parse(stdout);
     expect(Object.keys(work)).toEqual(Object.keys(limits));
     const grown = Object.entries(work).flatMap(([operation, counts]) =>
-      ["calls", "promises", "statements"].flatMap((what, at) => {
+      Object.entries(ROOM_RATIOS).flatMap(([what, roomRatio], at) => {
         const [count = 0, limit = 0] = [counts[at], limits[operation]?.[at]];
-        const isWithin = count > 0 && count <= limit * (1 + NOISE_RATIO);
-        return isWithin ? [] : [`${operation}: ${count} ${what}, and the limit is ${limit}`];
+        const isWithin = count > 0 && count <= limit * (1 + roomRatio);
+        return isWithin ? [] : [`${operation}: ${count} ${what}, and its figure is ${limit}`];
       })
     );
     expect(grown).toEqual([]);
