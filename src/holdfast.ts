@@ -372,7 +372,9 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<FailoverReport> {
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
-    return await forCaller(changePrimary(this.#client, from, to, options?.timeoutMs));
+    return await forCaller(
+      changePrimary(this.#client, from, to, { ...options, isFailback: false }),
+    );
   }
 
   /**
@@ -383,8 +385,9 @@ export class Holdfast implements AsyncDisposable {
    */
   async failback(options: { readonly timeoutMs?: number } = {}): Promise<FailoverReport> {
     this.#refuseIfClosed();
-    const { from, to } = required(this.#has, "failover").failbackEndpoints(this.#client);
-    return await this.failover(from, to, options);
+    const { failbackEndpoints, changePrimary } = required(this.#has, "failover");
+    const { from, to } = failbackEndpoints(this.#client);
+    return await forCaller(changePrimary(this.#client, from, to, { ...options, isFailback: true }));
   }
 
   /**

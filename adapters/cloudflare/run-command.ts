@@ -4,7 +4,7 @@
  * @module
  */
 
-import { UsageError } from "../../src/errors.ts";
+import { FailoverError, UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Command, Snapshot } from "../../src/model/shared-state.ts";
 
@@ -24,9 +24,20 @@ export async function runCommand(
   // then query the endpoints for their roles.
   await db.tick();
   await db.discover();
-  // If the target is already the primary, skip the promotion. A failback is still recorded. A failover is not, because
-  // a later failback would then reverse a change that never happened.
-  if (db.stats().primary === change.to) return command.type === "failback";
+  const { primary, disputed, endpoints } = db.stats();
+  const roleOf = (id: string) => endpoints.find((one) => one.id === id)?.role;
+  if (primary === change.to) {
+    // Nothing is promoted. Beside a replica the command chooses nothing either, and a later failback would reverse a
+    // change that never happened.
+    return command.type === "failback" || disputed !== undefined ||
+      roleOf(change.from) === "outdated";
+  }
+  if (command.type === "failback" && roleOf(change.to) === "outdated") {
+    throw new FailoverError(
+      `Cannot fail back: endpoint "${change.to}" does not follow the primary. Make it a replica first`,
+      { endpoint: change.to },
+    );
+  }
   await db.failover(change.from, change.to);
   return true;
 }

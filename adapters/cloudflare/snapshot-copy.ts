@@ -57,7 +57,7 @@ export class SnapshotCopier {
 /** What a new isolate's routing depends on. A trial that fails changes none of it. */
 function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string {
   const states = endpoints.map((
-    { id, circuit, heldSince, suspicion, role, removed, outdatedAt },
+    { id, circuit, heldSince, suspicion, role, removed, outdatedAt, decision },
   ) => [
     id,
     circuit.phase,
@@ -68,6 +68,7 @@ function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string
     role?.generation,
     removed,
     outdatedAt === undefined,
+    decision?.number,
   ]);
   return JSON.stringify([states, assignment, otherAssignments]);
 }

@@ -9,7 +9,11 @@ import { declaredId } from "../model/endpoint.ts";
 import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
 import { publish } from "../sharing/broadcast-command.ts";
-import { changePrimary as failover, probeBoth } from "../failover/switchover.ts";
+import {
+  type ChangeOptions,
+  changePrimary as failover,
+  probeBoth,
+} from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../ports/inspector.ts";
@@ -23,7 +27,7 @@ export async function changePrimary(
   client: ClientState,
   from: string,
   to: string,
-  timeoutMs?: number,
+  options: ChangeOptions,
 ): Promise<FailoverReport> {
   if (from === to) throw new UsageError(`A failover needs two endpoints; both are ${show(from)}`);
   const target = endpointOf(client, to);
@@ -40,7 +44,7 @@ export async function changePrimary(
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
     }
-    const { isChoice, ...report } = await failover(scope, source, target, timeoutMs);
+    const { isChoice, ...report } = await failover(scope, source, target, options);
     // Other processes see a promotion in the database itself. They learn any other choice from the store.
     if (!report.promoted || isChoice) await publish(client, { type: "failover", from, to });
     return { ...report, from, to };

@@ -67,7 +67,7 @@ function consider(client: FailoverClient, home: FailoverEndpoint): void {
   // One failback per hold-down, also if it fails: an event reports that.
   failoverMemory.healthyReplicaSince = now;
   failoverMemory.isFailingBack = true;
-  void changePrimary(client.scope, primary, home).catch(() => {})
+  void changePrimary(client.scope, primary, home, { isFailback: true }).catch(() => {})
     .finally(() => failoverMemory.isFailingBack = false);
 }
 

@@ -16,7 +16,8 @@ import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { runningPrimaries } from "../topology/rules/members.ts";
+import { hasEvidence } from "../topology/rules/primary-contest.ts";
+import { isInReadOnlyMode, runningPrimaries } from "../topology/rules/members.ts";
 import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
@@ -27,21 +28,30 @@ import { requestCheck } from "../health/probes/requests.ts";
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
 
+export interface ChangeOptions {
+  readonly timeoutMs?: number | undefined;
+  /** Nobody has named the target. */
+  readonly isFailback: boolean;
+}
+
 /** Makes `to` the primary. `isChoice`: both already ran as primaries. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
-  timeoutMs: number = FAILOVER_TIMEOUT_MS,
+  { timeoutMs = FAILOVER_TIMEOUT_MS, isFailback }: ChangeOptions,
 ): Promise<FailoverReport & { readonly isChoice?: boolean }> {
   const { client } = scope;
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
   const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
     runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
   const isNewer = (): boolean => (to.member.generation ?? 0) > (from.member.generation ?? 0);
-  // An old primary that has lost by the facts does not get the role back.
+  // An old primary lacks the writes since the failover: it gets the role back only by name, and if it takes writes.
+  const isWanted = (): boolean =>
+    !isFailback && hasEvidence(to.member) && !isInReadOnlyMode(to.member.said?.report);
   const mayChoose = (): boolean =>
-    isNewer() || to.member.role === "primary" || client.topology.disputed !== undefined;
+    isNewer() || to.member.role === "primary" || client.topology.disputed !== undefined ||
+    isWanted();
   if (!isReplicated(client, from) || !isReplicated(client, to) || !to.member.endpoint.promotable) {
     const isChoice = arePrimaries(client, from, to) && mayChoose();
     return { ...await switchRoles(isChoice && !isNewer()), isChoice };

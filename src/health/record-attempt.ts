@@ -5,6 +5,7 @@
  * @module
  */
 
+import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
 import { at } from "./rules/circuit-breaker.ts";
 import { type HoldfastError, isHoldfastError } from "../errors.ts";
 import type { HealthSource } from "./rules/health-state.ts";
@@ -36,6 +37,8 @@ export function reportSuccess(
   const { slowCallMs, slowCallRatio } = client.settings.circuit;
   const slow = slowCallRatio !== undefined && operation.serviceMs >= slowCallMs;
   endpoint.answered++;
+  if (now - endpoint.answeredAt > CONFIRMED_MS) endpoint.member.load.busySince = now;
+  endpoint.member.load.busyUntil = now;
   endpoint.answeredAt = now;
   endpoint.lastError = undefined;
   note(endpoint.latencySketch, operation.serviceMs, now);

@@ -9,6 +9,7 @@ import { because, score, type ScoreInput } from "./rules/score.ts";
 import { share } from "./rules/slow-start.ts";
 import type { ObservedRole } from "../model/role-event.ts";
 import type { CircuitPhase, HealthState } from "../model/event.ts";
+import { shownRole } from "../model/topology.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { describeServer } from "./server-description.ts";
 import { codeOf, refusalOf, refusedLogin } from "./unavailable-reason.ts";
@@ -36,7 +37,7 @@ export function statusOf(
   endpoint: HealthEndpoint,
   now: number,
 ): ServerStatus {
-  const { role, reasons, phase, answeredAt, isSuspect } = describeServer(client, endpoint, now);
+  const { reasons, phase, answeredAt, isSuspect } = describeServer(client, endpoint, now);
   const { health: { state }, downSince = -Infinity, isCheckRequested, ramp } = endpoint;
   const refused = refusedLogin(endpoint);
   const code = codeOf(refused) ?? refused?.kind;
@@ -49,7 +50,7 @@ export function statusOf(
     refusal: refusalOf(refused),
   };
   return {
-    role,
+    role: shownRole(client.topology, endpoint.member),
     circuit: signs.phase,
     score: score(signs),
     because: because(signs),

@@ -62,7 +62,7 @@ export interface RoleReport {
   readonly forkedAt?: number;
   /** @internal On a primary: it has followed another primary since its start. */
   readonly hasStreamed?: boolean;
-  /** @internal On a primary: whether it has changed a row itself, and not only replayed changes. */
+  /** @internal On a primary: whether it has changed a row of this database. Replay and autovacuum do not count. */
   readonly hasWritten?: boolean;
   /** @internal On a primary: the `position` of its last checkpoint. */
   readonly checkpointPosition?: number;

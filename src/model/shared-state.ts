@@ -11,6 +11,7 @@
  * @module
  */
 
+import type { Decision } from "./decision.ts";
 import type { Role } from "./endpoint.ts";
 
 /** The version of the format. It rises only when older versions would misread the new one. */
@@ -69,6 +70,11 @@ export interface SentAlert extends Omit<AlertClaim, "after"> {
   readonly agoMs: number;
 }
 
+/** @internal A decision about a server, with its age. */
+export interface SentDecision extends Omit<Decision, "at" | "number"> {
+  readonly agoMs: number;
+}
+
 /** One process's report about one endpoint. */
 export interface EndpointReport {
   readonly id: string;
@@ -92,6 +98,10 @@ export interface EndpointReport {
   readonly checks?: boolean;
   /** The time since the endpoint was found not to follow the primary. */
   readonly outdatedAgoMs?: number;
+  /** @internal A part of the report's `proposal`. */
+  readonly decision?: SentDecision;
+  /** @internal For how long it has been the only running primary, without having been followed. */
+  readonly aloneForMs?: number;
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
   /** The result of a half-open trial that this process had claimed. */
@@ -113,6 +123,8 @@ export interface Report {
   readonly looks?: boolean;
   /** The reporter does not report at each interval. A store whose writes cost need not record a report that changes nothing. */
   readonly occasional?: boolean;
+  /** @internal The report has decisions. They were made knowing the record and the assignment of these numbers. */
+  readonly proposal?: { readonly after: number; readonly assignment: number };
   readonly endpoints: readonly EndpointReport[];
   /** @internal A report with a claim says nothing else. */
   readonly alert?: AlertClaim;
@@ -151,6 +163,12 @@ export interface EndpointSnapshot {
   readonly suspectForMs?: number;
   /** A process found that it does not follow the primary. A new client checks that before it reads there. */
   readonly outdated?: boolean;
+  /** @internal It is the primary, or is barred. `number` rises with each decision. */
+  readonly decision?: SentDecision & { readonly number: number };
+  /** @internal Of the primary: the time since a process last had an answer. */
+  readonly answeredAgoMs?: number;
+  /** @internal As in a report. */
+  readonly aloneForMs?: number;
   /** The trial under way, and the reporter that was granted it. */
   readonly trial?: { readonly token: number; readonly by: string };
   /** The reason, in a few words. */

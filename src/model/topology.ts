@@ -7,6 +7,7 @@
  * @module
  */
 
+import type { BarReason, Decision, PrimaryDecision } from "./decision.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { ObservedRole } from "./role-event.ts";
 import type { RoleReport } from "./role-report.ts";
@@ -40,6 +41,10 @@ export interface Load {
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt?: number;
   acknowledgedAt?: number;
+  /** @internal The first and the last of its latest answers to calls between which no failover fits. */
+  busySince?: number;
+  /** @internal */
+  busyUntil?: number;
   /** @internal When it last answered a statement that may have committed a write. */
   committedAt?: number | undefined;
   /** The last position that it told a session as the primary, and the `server` that did. */
@@ -58,6 +63,8 @@ export function freshLoad(): Load {
     credit: 0,
     wroteAt: 0,
     acknowledgedAt: 0,
+    busySince: -Infinity,
+    busyUntil: -Infinity,
     committedAt: undefined,
     reached: undefined,
   };
@@ -83,10 +90,6 @@ export interface PrimaryClaim {
   readonly forkedAt: number | undefined;
   /** Whether the server had newer transactions as a replica than now. If so, it was restored from a backup since. */
   readonly hadMore: boolean;
-  /** @internal It was the primary and took writes, and then another server got that role. */
-  readonly isReplaced?: boolean;
-  /** @internal By the id of an older primary: whether this one was chosen when both ran. */
-  readonly wins?: Readonly<Record<string, boolean>>;
 }
 
 /** An unanswered probe: the server did not answer when it was last asked. */
@@ -138,8 +141,8 @@ export interface LastPrimary extends LastRoleReport {
 export interface StandIn {
   readonly id: string;
   readonly since: number;
-  /** The primary before it; `undefined`: this process has seen none. */
-  readonly former: LastPrimary | undefined;
+  /** The cluster that was left; `undefined`: none is known. */
+  readonly formerSystem: string | undefined;
   /** @internal That one was in read-only mode; otherwise it did not answer. */
   readonly isCutover?: boolean;
 }
@@ -166,6 +169,8 @@ export interface Member {
   readonly said?: LastRoleReport | undefined;
   /** The endpoint's claim to be the primary. Absent: it makes none, or without a generation. */
   readonly claim?: PrimaryClaim | undefined;
+  /** @internal Why it must not be the primary. It ends when the server reports another history. */
+  readonly bar?: Decision<BarReason> | undefined;
   /** Set while probes stay unanswered. Absent: the last one was answered. */
   readonly absence?: UnansweredProbe | undefined;
   /** An operator or a failover made this endpoint the primary: its next report is accepted without further checks. */
@@ -193,6 +198,15 @@ export interface Topology {
   readonly system?: string;
   readonly members: readonly Member[];
   readonly lastPrimary?: LastPrimary | undefined;
+  /** @internal Who the primary is, or was last: by this client's own decision, or by the store's record. */
+  readonly decision?: PrimaryDecision | undefined;
+  /** @internal What other clients see while this one has no primary. */
+  readonly seenByOthers?: {
+    /** They reach the primary, and that counts until this time. */
+    readonly primaryUntil?: number;
+    /** They have found this server to be the only running primary. */
+    readonly alone?: { readonly id: string; readonly since: number };
+  } | undefined;
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
   readonly vacantSince?: number | undefined;
   readonly standIn?: StandIn | undefined;
@@ -213,6 +227,11 @@ export interface Topology {
 /** The primary's generation; 0: the database has none, or none was reported. */
 export function generationOf({ epoch, generations }: Topology): number {
   return generations === true ? epoch : 0;
+}
+
+/** The role in events and statistics. Of two servers in dispute, neither is known to be outdated. */
+export function shownRole({ disputed }: Topology, { role, endpoint }: Member): ObservedRole {
+  return role === "outdated" && disputed?.includes(endpoint.id) === true ? "unknown" : role;
 }
 
 /** Whether nothing can be written there. A reader's address has the role of a replica even if it reaches the primary. */

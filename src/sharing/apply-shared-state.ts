@@ -58,6 +58,8 @@ export function applySnapshot(
   } finally {
     sharedState.isApplying = false;
   }
+  // The record may lack what this client has decided.
+  client.afterTopologyChange?.();
 }
 
 /** Applies the last snapshot to an endpoint that was added after it. */

@@ -16,6 +16,10 @@ import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
+import { aloneSince } from "../topology/rules/sole-primary.ts";
+import { proposedDecisions } from "./decisions.ts";
+import { withAge } from "./rules/snapshot.ts";
+import { isBarred } from "../model/role-event.ts";
 import { isProber } from "./monitor-lease.ts";
 
 /**
@@ -29,6 +33,11 @@ const SILENT_MS = 2_000;
 /** Builds the next report. */
 export function buildReport(client: SharingClient, sharedState: SharedState, now: number): Report {
   sharedState.reporter ||= drawReporter(client);
+  const decisions = proposedDecisions(client, sharedState);
+  const proposal = {
+    after: sharedState.decisionNumber,
+    assignment: sharedState.cached?.assignment?.number ?? 0,
+  };
   return {
     v: SHARED_STATE_FORMAT,
     reporter: sharedState.reporter,
@@ -38,9 +47,16 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
     ...(client.runtime.coordinates === true
       ? { prober: true }
       : isProber(client) && { looks: true }),
-    endpoints: [...client.endpoints.values()].map((endpoint) =>
-      endpointReportOf(client, sharedState, endpoint, now)
-    ),
+    ...(decisions.size > 0 && { proposal }),
+    endpoints: [...client.endpoints.values()].map((endpoint) => {
+      const decision = decisions.get(endpoint.id);
+      const aloneForMs = now - aloneSince(client.topology, endpoint.member);
+      return {
+        ...endpointReportOf(client, sharedState, endpoint, now),
+        ...(decision && { decision: withAge(decision, now) }),
+        ...(aloneForMs >= 0 && { aloneForMs }),
+      };
+    }),
   };
 }
 
@@ -58,6 +74,8 @@ function endpointReportOf(
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
   const { lagMs } = member.load;
+  // A replica that is down becomes outdated by a promotion, without a report of its own.
+  const decidedAt = client.topology.decision?.at ?? -Infinity;
   const failure = failureOf(endpoint);
   const knowsLag = lagMs !== undefined && shared.ownLag;
   return {
@@ -65,7 +83,8 @@ function endpointReportOf(
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
-    ...(role === "outdated" && member.said && { outdatedAgoMs: now - member.said.at }),
+    ...(isBarred(role) && member.said &&
+      { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...(knowsRole && {
       role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
     }),

@@ -7,8 +7,10 @@
  * @module
  */
 
+import { applyDecisions } from "./decisions.ts";
 import { memberId } from "./host-entries.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
+import { isBarred } from "../model/role-event.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
 import { requestProbe } from "../health/probes/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -31,11 +33,20 @@ export function applyRoles(
   sharedState: SharedState,
   cached: CachedSnapshot,
 ): void {
-  const commandedAt = applyRoleCommand(client, sharedState, cached);
-  const words = cached.endpoints.filter(({ id, role }) => {
+  const record = applyDecisions(client, sharedState, cached);
+  const decidedAt = record.primary?.at ?? -Infinity;
+  const commandedAt = applyRoleCommand(client, sharedState, cached, decidedAt);
+  const words = cached.endpoints.filter(({ id, role, outdated }) => {
+    const member = client.endpoints.get(id)?.member;
+    if (role === undefined || role.at <= commandedAt) return false;
+    // The record has settled what was reported before it, and every claim of a barred server.
+    const bar = member?.bar && record.bars.get(id);
+    if (bar && (role.at <= bar.at || (role.generation ?? 0) <= bar.generation)) return false;
+    const isSettled = client.topology.decision !== undefined;
+    if (role.role === "replica") return !(isSettled && outdated === true);
+    if (isSettled && role.at < decidedAt && id !== record.primary?.id) return false;
     // Earlier versions report a reader that reaches the primary as a primary.
-    const isReader = client.endpoints.get(id)?.member.endpoint.access === "readOnly";
-    return role !== undefined && role.at > commandedAt && !(isReader && role.role === "primary");
+    return member?.endpoint.access !== "readOnly";
   });
   const primaries = latestPrimaries(words);
   for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
@@ -46,7 +57,9 @@ export function applyRoles(
     // If others know of two primaries, the first call asks every endpoint: one of them may be a
     // restored backup.
     const isDisputed = role.role === "primary" && primaries.length > 1;
-    updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
+    if (role.role === "replica" || client.topology.decision === undefined) {
+      updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
+    }
     checkClaim(client, endpoint, role);
   }
   for (const entry of cached.endpoints) noteOutdated(client, entry);
@@ -58,12 +71,18 @@ function noteOutdated(
   { id, role, outdated, phase, suspectSince }: CachedEndpoint,
 ): void {
   const endpoint = client.endpoints.get(id);
-  if (endpoint === undefined || !isUnasked(endpoint) || endpoint.member.role === "outdated") return;
+  if (endpoint === undefined || !isUnasked(endpoint)) return;
+  const { decision } = client.topology;
+  if (endpoint.member.role === "outdated" && decision === undefined) return;
   const { role: believed, endpoint: declared } = endpoint.member;
   const isReplaced = (role?.role ?? declared.role) === "primary" && believed !== "primary" &&
     declared.access !== "readOnly" && (role !== undefined || declared.host === undefined);
   const isNew = endpoint.mayBeOutdated !== true;
-  endpoint.mayBeOutdated = outdated === true || isReplaced;
+  endpoint.mayBeOutdated = outdated === true || isReplaced || isBarred(believed);
+  // Beside a recorded primary, its own report can show that it follows again.
+  if (outdated === true && decision !== undefined && decision.id !== id && !isBarred(believed)) {
+    updateTopology(client, { type: "hinted", id, role: "outdated" });
+  }
   // One that does not answer is left to the store's trials.
   if (isNew && endpoint.mayBeOutdated && phase === "closed" && suspectSince === undefined) {
     for (const one of client.endpoints.values()) {
@@ -102,12 +121,15 @@ function applyRoleCommand(
   client: SharingClient,
   sharedState: SharedState,
   { origin, assignment }: CachedSnapshot,
+  decidedAt: number,
 ): number {
   if (assignment === undefined) return -Infinity;
   const { from, to, number, at } = assignment;
   const { lastRoleCommand } = sharedState;
   if (lastRoleCommand?.origin === origin && lastRoleCommand.number >= number) return at;
   sharedState.lastRoleCommand = { origin, number };
+  // The store records a decision only from a client that knows the command.
+  if (decidedAt > at && client.topology.decision !== undefined) return at;
   updateTopology(client, { type: "assigned", from, to: memberId(client, to) }, at);
   for (const { member, shared } of client.endpoints.values()) {
     if (member.confirmedAt === at) shared.roleAt = at;

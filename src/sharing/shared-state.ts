@@ -45,6 +45,8 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     hasWarned: false,
     hasNews: false,
     isApplying: false,
+    decisionNumber: 0,
+    lastProposal: "",
     prober: "none",
     leaseAt: -Infinity,
     calledAt: -Infinity,

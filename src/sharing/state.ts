@@ -110,6 +110,10 @@ export interface SharedState {
    * under a new `origin`.
    */
   lastRoleCommand?: { readonly origin: string; readonly number: number } | undefined;
+  /** The number of the latest record of decisions that this process has seen; 0: none. */
+  decisionNumber: number;
+  /** A summary of the last proposal for which a sync was brought forward. */
+  lastProposal: string;
   /** Which process monitors the endpoints for all, where a lease elects one. */
   prober: "mine" | "theirs" | "none";
   leaseAt: number;

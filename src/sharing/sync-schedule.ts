@@ -6,6 +6,7 @@
  */
 
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
+import { noteProposal } from "./decisions.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
@@ -59,6 +60,9 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     hurry();
   });
   client.bus.on("role", hurry);
+  client.afterTopologyChange = () => {
+    if (!sharedState.isApplying && noteProposal(client, sharedState)) hurry();
+  };
   client.bus.on("health", ({ endpoint: id, from }) => {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || from !== "alive") return;

@@ -53,12 +53,13 @@ export function followLogin(client: TopologyClient, endpoint: TopologyEndpoint):
 
 /** Whether the report would make the endpoint the first primary, and others may contest that. */
 export function isEarlyClaim(
-  { topology: { epoch, members } }: TopologyClient,
+  { topology: { lastPrimary, epoch, decision, members } }: TopologyClient,
   { member }: TopologyEndpoint,
   { role, generation, system }: RoleReport,
   mayBeOutdated: boolean,
 ): boolean {
-  if (role !== "primary" || epoch > 0 || member.role === "primary" || members.length === 1) {
+  const hasMetPrimary = decision === undefined ? epoch > 0 : lastPrimary !== undefined;
+  if (role !== "primary" || hasMetPrimary || member.role === "primary" || members.length === 1) {
     return false;
   }
   const of = member.endpoint.host?.of;

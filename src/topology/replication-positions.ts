@@ -59,6 +59,8 @@ export function followTopology(client: TopologyClient, timelineBefore: number): 
   const { history } = replicationPositions;
   history.system = topology.system ?? history.system;
   history.timeline = Math.max(history.timeline, timeline);
+  const { former } = topology.decision ?? {};
+  if (former !== undefined) history.former = { system: former.system, timeline: former.generation };
   const { claim } = topology.members.find(isWriter) ?? {};
   if (claim?.forkedAt === undefined) return;
   history.forks.set(claim.generation, claim.forkedAt);

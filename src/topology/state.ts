@@ -13,7 +13,7 @@ import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/
 import type { PositionHistory } from "../time/position-history.ts";
 import type { RoleCheck } from "./rules/confirmation.ts";
 import type { RejoinStatus } from "./rules/rejoin-status.ts";
-import type { PrimaryPolicy } from "./rules/sole-primary.ts";
+import type { PrimaryPolicy } from "./rules/primary-contest.ts";
 import type { RoleReport } from "../model/role-report.ts";
 
 /** The settings that this folder reads, and those of the folders below. */
@@ -38,6 +38,7 @@ export interface TopologyClient extends PoolClient {
   readonly replicationPositions: ReplicationPositions;
   /** One for all requests, whose probes would otherwise wait for each other. Absent: no claim was held. */
   firstRound?: FirstRound;
+  afterTopologyChange?: () => void;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -122,7 +123,7 @@ export interface ClusterHistory {
   /** The newest timeline that a primary is known to have written. */
   timeline: number;
   /** The cluster that this one has replaced, by an upgrade or a restore. */
-  readonly former: Pick<ClusterHistory, "system" | "timeline"> | undefined;
+  former: Pick<ClusterHistory, "system" | "timeline"> | undefined;
 }
 
 /** What this process knows of bookmarks. */

@@ -7,7 +7,7 @@
 import type { RoleEventRecord } from "../model/role-event.ts";
 import { noteReplacedPrimaries } from "./replaced-primary.ts";
 import { historyChange } from "./rules/history.ts";
-import { generationOf, type Member } from "../model/topology.ts";
+import { generationOf, type Member, shownRole } from "../model/topology.ts";
 import { followTopology } from "./replication-positions.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
@@ -30,7 +30,12 @@ export function updateTopology(
   const changes: RoleEventRecord[] = [];
   for (const member of client.topology.members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
-    if (endpoint === undefined || endpoint.member === member) continue;
+    if (endpoint === undefined) continue;
+    const shown = {
+      from: shownRole(before, endpoint.member),
+      to: shownRole(client.topology, member),
+    };
+    if (shown.from !== shown.to) changes.push({ type: "role", endpoint: endpoint.id, ...shown });
     const from = endpoint.member.role;
     const isMoved = from === member.role && hasMoved(endpoint.member, member);
     endpoint.member = member;
@@ -41,13 +46,20 @@ export function updateTopology(
     if (member.role !== "replica") member.load.lagMs = undefined;
     // Sessions opened under the old role must not serve the new one (AWS and Npgsql do the same).
     if (from !== "unknown") endpoint.pool.clear("role changed");
-    changes.push({ type: "role", endpoint: endpoint.id, from, to: member.role });
   }
-  noteReplacedPrimaries(client, before, event.type === "assigned");
+  noteReplacedPrimaries(client, before, isOrdered(event));
   // Events come last: between two changes, a listener would see a cluster without a primary and
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);
   if (history !== undefined) client.bus.emit(history);
+  client.afterTopologyChange?.();
+}
+
+/** Whether an operator or a failover made the change, here or in another process. */
+function isOrdered(event: TopologyEvent): boolean {
+  if (event.type !== "recorded") return event.type === "assigned";
+  const reason = event.topology.decision?.reason;
+  return reason === "commanded" || reason === "cutover";
 }
 
 /** Whether the address leads to another database, or to the primary of another generation. */

@@ -67,12 +67,14 @@ const FLUSHED =
 const SYSTEM = "(select system_identifier::text from pg_control_system())";
 /**
  * The number of a primary's standbys. WAL senders for logical replication and backups are excluded, as far as the
- * user's privileges allow identifying them.
+ * user's privileges allow identifying them, and so are the usual archivers, whose names every role can see.
  */
 const FOLLOWERS = `case when not standby then (
     select count(*)::int from pg_stat_get_wal_senders() as sender
     where coalesce(state, 'streaming') in ('streaming', 'catchup') and not exists (
       select from pg_get_replication_slots() where active_pid = sender.pid and slot_type = 'logical')
+    and not exists (select from pg_stat_get_activity(sender.pid)
+      where application_name ~ '^(pg_receivewal|pg_basebackup|barman_)')
   ) end`;
 /** The transaction ID after the last completed one. A commit that waits for a synchronous replica is not complete. */
 const TRANSACTIONS = "txid_snapshot_xmax(txid_current_snapshot())::text";
@@ -80,11 +82,14 @@ const REPLICATED = "extract(epoch from pg_last_xact_replay_timestamp()) * 1000";
 const WRITTEN = "case when not standby then (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::text end";
 /**
  * Whether a primary has changed rows itself: replay counts none, and a crash resets the counters. Before PostgreSQL 15
- * the question would wait for the statistics collector.
+ * the question would wait for the statistics collector. What ANALYZE writes is left out: the rows of `pg_statistic`,
+ * `pg_statistic_ext_data` and their TOAST tables, whose OIDs are fixed.
  */
 const HAS_WRITTEN = `case when not standby and current_setting('server_version_num')::int >= 150000
     and current_setting('track_counts') = 'on' then (
-    select pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) > 0
+    select pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) > (
+      select sum(pg_stat_get_tuples_inserted(id) + pg_stat_get_tuples_updated(id) + pg_stat_get_tuples_deleted(id))
+      from unnest('{2619,2840,3429,3430}'::oid[]) as id)
     from pg_database where datname = current_database()
   ) end`;
 /** The time of the last checkpoint, if no transaction has written since. ALTER DATABASE would be one. */

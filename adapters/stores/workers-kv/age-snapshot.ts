@@ -19,6 +19,7 @@ export function ageSnapshot(snapshot: Snapshot, byMs: number): Snapshot {
 
 function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot {
   const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
+  const { decision, answeredAgoMs, aloneForMs } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {
     ...rest,
@@ -28,6 +29,9 @@ function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot
     ...(ramp === undefined || elapsedMs === undefined || elapsedMs >= ramp.overMs
       ? {}
       : { ramp: { ...ramp, elapsedMs } }),
+    ...(decision && { decision: aged(decision, byMs) }),
+    ...(answeredAgoMs === undefined ? {} : { answeredAgoMs: answeredAgoMs + byMs }),
+    ...(aloneForMs === undefined ? {} : { aloneForMs: aloneForMs + byMs }),
     ...(role && { role: aged(role, byMs) }),
     ...(lag && { lag: aged(lag, byMs) }),
     ...(changes && { changes: changes.map((one) => aged(one, byMs)) }),

@@ -179,7 +179,14 @@ async function runRound(
 function isDown({ client }: CallScope, rival: HealthEndpoint): boolean {
   const { phase, reasons } = describeNow(client, rival);
   return rival.member.absence !== undefined || phase === "open" ||
-    (reasons.includes("suspect") && !reasons.includes("unverified"));
+    (reasons.includes("suspect") &&
+      (client.topology.decision !== undefined || !mayBePrimary(client, rival)));
+}
+
+/** Whether another client has found that it does not follow the primary, and nothing has been decided against it. */
+function mayBePrimary(client: CallScope["client"], rival: HealthEndpoint): boolean {
+  return rival.member.bar === undefined &&
+    describeNow(client, rival).reasons.includes("unverified");
 }
 
 /** Probes the endpoints whose answers are missing. Returns whether there is anything to wait for. */
@@ -218,7 +225,7 @@ function askWhatIsOpen(
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
     const { roleCheck } = rival;
     const isNeeded = roleCheck.storedTimeline !== undefined ||
-      !(isFollowed || isDown(scope, rival));
+      (!isDown(scope, rival) && (!isFollowed || mayBePrimary(scope.client, rival)));
     const until = Math.min(
       answerBy(roleCheck, since, silentBy),
       isNeeded ? Infinity : nearbyAnswerBy(roleCheck, since, Math.max(since, said?.at ?? since)),

@@ -19,6 +19,9 @@ export interface CachedEndpoint {
   /** At least one reporter finds the endpoint down. */
   readonly accused: boolean;
   readonly outdated?: boolean | undefined;
+  readonly decision?: SharedEndpoint["decision"];
+  readonly answeredAt?: number | undefined;
+  readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */
   readonly suspectSince?: number | undefined;
   /** The check under way, and who makes it. */
@@ -75,7 +78,7 @@ export function merge(
   };
 }
 
-function withInstant<T extends { readonly agoMs: number }>(
+export function withInstant<T extends { readonly agoMs: number }>(
   { agoMs, ...rest }: T,
   now: number,
 ): Omit<T, "agoMs"> & { readonly at: number } {
@@ -90,6 +93,9 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     held,
     accused,
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
+    decision: told.decision && withInstant(told.decision, now),
+    answeredAt: told.answeredAgoMs === undefined ? undefined : now - told.answeredAgoMs,
+    aloneSince: told.aloneForMs === undefined ? undefined : now - told.aloneForMs,
     openedAt: now - openForMs,
     until: now + remainingMs,
     openings: told.openings ?? (phase === "closed" ? 0 : 1),

@@ -87,7 +87,7 @@ function toMass(value: unknown): ReporterCount | undefined {
   return count && { ...count, from: Math.min(count.at, count.from) };
 }
 
-const ENDPOINT: Schema<SharedEndpoint> = {
+const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   id: [readId, REQUIRED],
   circuit: [toCircuit, { phase: "closed", round: 0 }],
   accusers: [(list) => readList(list, MAX_ACCUSERS, toAccuser, "reporter"), []],
@@ -101,6 +101,7 @@ const ENDPOINT: Schema<SharedEndpoint> = {
     failure: readFailure,
   },
   outdatedAt: readNumber,
+  aloneSince: readNumber,
   users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.
   heardAt: [readNumber, Number.MAX_SAFE_INTEGER],

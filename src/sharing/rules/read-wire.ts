@@ -6,6 +6,7 @@
  */
 
 import { CLUSTER_DEFAULTS } from "../../model/cluster-rules.ts";
+import { BAR_REASONS, type Decision, type History, PRIMARY_REASONS } from "../../model/decision.ts";
 import {
   type Command,
   type EndpointReport,
@@ -14,6 +15,7 @@ import {
   type Report,
   type RoleClaim,
   type SentAlert,
+  type SentDecision,
   SHARED_STATE_FORMAT,
   type Snapshot,
   type StateChange,
@@ -83,10 +85,30 @@ function listOf<T>(schema: Schema<T> & object, limit: number): (value: unknown) 
       : undefined;
 }
 
+/** `undefined`: it is no reason that this release knows. */
+export function toDecisionReason(value: unknown): Decision["reason"] | undefined {
+  return [...PRIMARY_REASONS, ...BAR_REASONS].find((reason) => reason === value);
+}
+
+/** The identifier becomes part of a stored id. PostgreSQL's has up to 20 characters. */
+const HISTORY: Schema<History> = {
+  system: matching(/^[\w-]{1,20}$/),
+  generation: [readCount, REQUIRED],
+};
+
+const DECISION: Schema<SentDecision> = {
+  ...HISTORY,
+  reason: [toDecisionReason, REQUIRED],
+  agoMs: [readAmount, 0],
+  former: HISTORY,
+  forkedAt: readCount,
+};
+
 const ROLE: Schema<RoleClaim> = {
   role: [toRole, REQUIRED],
   generation: readCount,
-  agoMs: [readMs, 0],
+  // It is compared with the age of a decision, which may be many days.
+  agoMs: [readCount, 0],
 };
 
 const LAG: Schema<LagReport> = { lagMs: [readMs, REQUIRED], agoMs: [readMs, 0] };
@@ -100,6 +122,8 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   failure: readFailure,
   checks: readFlag,
   outdatedAgoMs: readMs,
+  decision: DECISION,
+  aloneForMs: readMs,
   role: ROLE,
   lag: LAG,
   trial: {
@@ -118,6 +142,7 @@ export const REPORT: Schema<Omit<Report, "servers">> = {
   sinceMs: [readMs, 1],
   prober: readFlag,
   looks: readFlag,
+  proposal: { after: [readCount, REQUIRED], assignment: [readCount, 0] },
   occasional: readFlag,
   alert: { key: [readKey, REQUIRED], phase: [readPhase, REQUIRED], after: readCount },
   endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT_REPORT, "id"), []],
@@ -138,6 +163,9 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   accused: readFlag,
   suspectForMs: readMs,
   outdated: readFlag,
+  decision: { ...DECISION, number: [readCount, REQUIRED] },
+  answeredAgoMs: readMs,
+  aloneForMs: readMs,
   trial: { token: [readCount, REQUIRED], by: [readReporter, REQUIRED] },
   because: toReason,
   ramp: { elapsedMs: [readMs, 0], overMs: [readMs, REQUIRED] },
@@ -163,7 +191,7 @@ export const SNAPSHOT: Schema<Omit<Snapshot, "servers">> = {
     from: [readId, REQUIRED],
     to: [readId, REQUIRED],
     back: readFlag,
-    agoMs: [readMs, 0],
+    agoMs: [readCount, 0],
   },
   alerts: listOf<SentAlert>(SENT_ALERT, MAX_ALERTS),
   unrecorded: readFlag,

@@ -12,6 +12,7 @@ import {
   type Snapshot,
 } from "../../model/shared-state.ts";
 import type { ClusterRules } from "../../model/cluster-rules.ts";
+import { isForPrimary } from "../../model/decision.ts";
 import { size, spreadMs } from "./fleet.ts";
 import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
@@ -41,7 +42,7 @@ export function snapshotOf(
   });
 }
 
-function withAge<T extends { readonly at: number }>(
+export function withAge<T extends { readonly at: number }>(
   { at, ...rest }: T,
   now: number,
 ): Omit<T, "at"> & { readonly agoMs: number } {
@@ -65,6 +66,7 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
+  const { decision, answeredAt, aloneSince } = endpoint;
   const running = trialOf(circuit, now);
   const trial = running ?? suspicion?.trial;
   const changes = changesOf(cluster, id).map(({ change, because, at }) =>
@@ -83,6 +85,9 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
+    ...(decision && { decision: withAge(decision, now) }),
+    ...(isForPrimary(decision) && answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
+    ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),
     ...(ramp && { ramp: { elapsedMs: Math.max(0, now - ramp.startedAt), overMs: ramp.overMs } }),

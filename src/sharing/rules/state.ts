@@ -9,6 +9,7 @@
  * @module
  */
 
+import type { Decision } from "../../model/decision.ts";
 import type { Role } from "../../model/endpoint.ts";
 import type { KnownServer, SentAlert, StateChange } from "../../model/shared-state.ts";
 
@@ -124,6 +125,10 @@ export interface SharedEndpoint {
   readonly suspicion?: Suspicion;
   /** When it was found not to follow the primary, unless it has had a role since. */
   readonly outdatedAt?: number;
+  /** It is the primary, or is barred (`record-decision.ts`). */
+  readonly decision?: Decision & { readonly number: number };
+  /** Since when it has been the only running primary, without having been followed. */
+  readonly aloneSince?: number;
   /**
    * Since when the endpoint is down by all evidence, but held in use because nothing could replace
    * it.

@@ -19,6 +19,7 @@ import type { ClusterEvent } from "./event.ts";
 import { stepByServer } from "./identity/translate-event.ts";
 import { ingestReport } from "./ingest-report.ts";
 import { isReporter } from "./read-json.ts";
+import { recordDecisions } from "./record-decision.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
 import type { Cluster } from "./state.ts";
 import { checkDueAt } from "./suspicion.ts";
@@ -98,7 +99,8 @@ function report(cluster: Cluster, received: Report, now: number, context: StepCo
     ...cluster,
     fleet: recordReporter(fleet, received, now, context.rules),
   };
-  let after = decideAll(ingestReport(withReporter, received, terms), now, context);
+  const heard = decideAll(ingestReport(withReporter, received, terms), now, context);
+  let after = recordDecisions(heard, received, terms);
   for (const { id, checks } of received.endpoints) {
     if (checks !== true) continue;
     const request = { endpoint: id, reporter: received.reporter };
@@ -158,6 +160,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||
+      one.decision !== was.decision || one.aloneSince !== was.aloneSince ||
       (one.outdatedAt === undefined) !== (was.outdatedAt === undefined) ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;
   });

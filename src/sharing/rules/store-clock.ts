@@ -44,6 +44,8 @@ function endpointOnClock(before: SharedEndpoint, now: number, rules: ClusterRule
     users: { at: now, from: now },
     heardAt: now,
     heldSince: now,
+    decision: { at: Math.floor(now) },
+    aloneSince: now,
     answeredAt: now,
     ramp: { startedAt: now },
     role: { at: now },

@@ -1,23 +1,16 @@
 /**
- * Which of two running primaries takes the writes. The newer server is the promoted one. In outline, the first of these
- * facts that holds decides:
+ * Which of two running primaries takes the writes. The newer server is the promoted one.
  *
- * 1. An operator or holdfast's own failover has chosen one: that one.
- * 2. More replicas follow the newer, or the older is read-only and has no more transactions: the newer.
- * 3. The newer is a restored backup with fewer transactions, or more replicas follow the older: the older.
- * 4. The older was started after the promotion: the newer.
- * 5. The older has run all along, is writable, and has more transactions: the older.
- * 6. The older has written almost nothing since, as after a freeze, and the newer has taken writes: the newer.
- * 7. Otherwise neither.
- *
- * The servers' reports decide, so that all clients agree. What a client has seen earlier never leads it to another server
- * than they do: it settles what they leave open, and it stops the writes where it contradicts them.
+ * 1. An operator or holdfast's own failover decides. So does read-only mode that was set for a cutover.
+ * 2. A server that was promoted while the primary was down or silent stays the primary: the old one is barred (`decision.ts`).
+ * 3. A promoted server beside which the primary was seen to go on is a copy, and is barred.
+ * 4. Where nobody saw it, the servers' reports decide, or leave it open.
  *
  * @module
  */
 
 import type { Member } from "../../model/topology.ts";
-import { isInReadOnlyMode, reportOf, transactionsOf } from "./members.ts";
+import { hasLost, isInReadOnlyMode, reportOf, transactionsOf } from "./members.ts";
 import {
   BRIEF_MS,
   CONFIRMED_MS,
@@ -25,7 +18,9 @@ import {
   followersLead,
   hasEvidence,
   IDLE_BYTES,
-  lacksAny,
+  mayCutOver,
+  missingTransactions,
+  type PrimaryPolicy,
   RECENT_MS,
 } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
@@ -33,12 +28,9 @@ import { isForeign } from "./system-identifier.ts";
 /** Both answer. `older` has the older timeline, or else is listed first; of two clusters it is the one in use. */
 export interface Rivals extends Contest {
   readonly older: Member;
-  /** Whether the options let lasting read-only mode move the writes. */
-  readonly mayCutOver?: boolean;
+  readonly policy?: PrimaryPolicy;
 }
 
-/** More transactions than autovacuum makes, or than were under way when a server froze (our choice). */
-export const FAR_MORE = 100;
 /** The WAL of a promotion: its own record, a checkpoint of 120 bytes, and lists of running transactions of 56 each. */
 const PROMOTION_BYTES = 512;
 /** That of a thawed server: a checkpoint too, and the ten small writes that a pool had under way (our choice). */
@@ -53,52 +45,80 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   const chosen = chosenByOperator(rivals);
   if (chosen !== undefined) return chosen;
   if (isSame && isCutover(rivals, newer, older)) return older;
-  if (isCutover(rivals, older, newer) || followersLead(rivals) > 0) return newer;
-  const [reported, remembered] = [chosenByReports(rivals), chosenEarlier(rivals)];
-  if (reported !== undefined && !losesWrites(rivals, reported, remembered)) return reported;
+  if (isCutover(rivals, older, newer)) return newer;
+  if (hasLost(older) && !hasLost(newer)) return newer;
+  const reported = chosenByReports(rivals);
+  const isSeen = wasSeenThroughout(rivals);
+  const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
+  if (isCopy) return reported === newer ? chosenBesideCopy(rivals) : older;
+  if (isSeen) return reported ?? (isRestored(newer) ? older : newer);
   // Without start times no later report could decide.
-  if (reportOf(older).startedAt === undefined) {
-    return reported === older ? newer : remembered ?? older;
-  }
-  return reported === undefined && stillHolds(rivals, remembered) ? remembered : undefined;
+  return reported ?? (reportOf(older).startedAt === undefined ? older : undefined);
 }
 
+/** The reports speak for a copy. Clients that have no record of it go by them, so this one must not write elsewhere. */
+function chosenBesideCopy(rivals: Rivals): Member | undefined {
+  const { older, newer, policy } = rivals;
+  const hasReplicas = followersLead(rivals) > 0;
+  // A failover by another process shows only in the replicas, and a primary whose commits wait for them does not go on.
+  if (hasReplicas && (policy?.failover === "automatic" || missingTransactions(rivals) === 0)) {
+    return newer;
+  }
+  if (newer.bar?.number !== undefined) return older;
+  return hasReplicas || (reportOf(older).startedAt ?? 0) > earliestFork(newer) ? undefined : older;
+}
+
+/** Whether the older one answered this client from before the promotion until after it. */
+function wasSeenThroughout({ older, newer }: Rivals): boolean {
+  const { since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
+  const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
+  const { busySince = Infinity, busyUntil = 0 } = older.load;
+  const seenAt = busySince <= replicaAt + CONFIRMED_MS ? Math.max(busyUntil, replicaAt) : replicaAt;
+  const isCovered = since - seenAt <= CONFIRMED_MS || hadMore === true ||
+    (isRestored(newer) && reportOf(newer).startedAt !== undefined);
+  return isCovered && Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt;
+}
+
+/**
+ * Housekeeping uses transaction ids and WAL too, and no server tells how many of the older one's are the application's. So
+ * the older one wins only against a server that has taken no write.
+ */
 function chosenByReports(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
-  const lead = leadOf(rivals);
+  if (followersLead(rivals) > 0) return newer;
   const isFollowed = followersLead(rivals) < 0;
+  const lead = transactionsOf(older) - transactionsOf(newer);
+  const { position = Infinity, startedAt = NaN } = reportOf(older);
+  const { forkedAt = 0, hasWritten, isSubscriber } = reportOf(newer);
+  const hasRunSinceFork = startedAt < earliestFork(newer);
   if (older.generation === newer.generation) {
     if (isFollowed || lead >= 0) return older;
-    const isForkedLater = (reportOf(newer).forkedAt ?? 0) > (reportOf(older).forkedAt ?? 0);
-    return isForkedLater || !hasRunSinceFork(rivals) ? newer : undefined;
+    return forkedAt > (reportOf(older).forkedAt ?? 0) || !hasRunSinceFork ? newer : undefined;
   }
-  if (isRestored(newer) && lead > 0) return older;
-  const chosen = chosenByHistory(rivals);
-  const isLeft = chosen === newer || !isFollowed || isLasting(older);
-  if (isFenced(older, newer) && lead < 0 && isLeft) return newer;
-  if (!isFollowed) return chosen;
+  // A standby has the subscriptions of its primary. This one was made to receive its rows.
+  if (isSubscriber === true && reportOf(older).isSubscriber === false) return older;
+  if (isRestored(newer) && lead > 0) return hasWritten === true ? undefined : older;
   // Replicas that nobody has repointed return to an old primary.
-  const isInDoubt = chosen === newer || (lead < 0 && reportOf(newer).forkedAt === undefined);
-  if (!isInDoubt || lead > FAR_MORE) return older;
-  return lead < -FAR_MORE && !hasRunSinceFork(rivals) ? newer : undefined;
+  const isInDoubt = isFollowed ? lead >= 0 || !isInUse(newer) : lead > 0 && hasOutlivedFork(rivals);
+  if (!hasRunSinceFork && !isInDoubt) return newer;
+  if (!isInUse(newer)) {
+    if (isFollowed) {
+      return lead >= 0 && (hasRunSinceFork || hasOutlivedFork(rivals)) ? older : undefined;
+    }
+    return lead > 0 && hasRunSinceFork && !isFenced(older, newer) ? older : undefined;
+  }
+  if (isFenced(older, newer) && lead < 0 && (!isFollowed || isLasting(older))) return newer;
+  // A server that was frozen shows no break in its run, only that it has written nothing since.
+  const isThawed = !isFollowed && lead <= 0 && position - forkedAt <= THAWED_BYTES;
+  return isThawed && hasWritten === true ? newer : undefined;
 }
 
-/** A server that was frozen shows no break in its run, only that it has written nothing since. */
-function chosenByHistory(rivals: Rivals): Member | undefined {
-  const { older, newer } = rivals;
-  const { position = Infinity, checkpointPosition = 0, replayedPosition } = reportOf(older);
-  const { forkedAt = 0, hasWritten } = reportOf(newer);
-  if (!hasRunSinceFork(rivals)) {
-    // It may have stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint.
-    const hasOutlivedFork = replayedPosition === undefined
-      ? checkpointPosition > forkedAt
-      : replayedPosition - forkedAt > IDLE_BYTES;
-    return hasOutlivedFork && isAhead(rivals) ? undefined : newer;
-  }
-  if (isAhead(rivals)) return isFenced(older, newer) ? undefined : older;
-  const hasTakenOver = leadOf(rivals) < 0 ||
-    (leadOf(rivals) === 0 && hasWritten === true && isInUse(newer));
-  return hasTakenOver && position - forkedAt <= THAWED_BYTES ? newer : undefined;
+/** Whether the older one stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint. */
+function hasOutlivedFork({ older, newer }: Rivals): boolean {
+  const { checkpointPosition = 0, replayedPosition } = reportOf(older);
+  const { forkedAt = 0 } = reportOf(newer);
+  if (replayedPosition === undefined) return checkpointPosition > forkedAt;
+  return replayedPosition - forkedAt > IDLE_BYTES;
 }
 
 /** A command holds for the two servers that it names, unless it is older than the fork or the chosen server's start. */
@@ -115,7 +135,7 @@ function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefi
 }
 
 /** Whether `from` was put into read-only mode so that `to` takes over. A full disk must not move the writes to a copy. */
-function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): boolean {
+function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): boolean {
   if (!isFenced(from, to)) return false;
   const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
   if (isForeign(from, to)) {
@@ -127,7 +147,7 @@ function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): 
   const isPromoted = forkedAt !== undefined || hasWritten === false ||
     to.claim?.wasReplica === true;
   return isLasting(from) && !isPromoted &&
-    (lead < 0 || (mayCutOver === true && replicas.length === 0));
+    (lead < 0 || (mayCutOver(policy) && replicas.length === 0));
 }
 
 /** Whether its read-only mode is more than a moment, or the URL asks for a writable host. */
@@ -136,61 +156,10 @@ function isLasting({ said, trend, endpoint }: Member): boolean {
     endpoint.host?.needsWrites === true;
 }
 
-/** The winner that this client remembers, or else the one that it saw take writes at the promotion. */
-function chosenEarlier({ older, newer }: Rivals): Member | undefined {
-  const { wins, since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
-  const hasWon = wins?.[older.endpoint.id];
-  if (hasWon !== undefined) return hasWon ? newer : older;
-  if (since - replicaAt > CONFIRMED_MS && hadMore !== true && !isRestored(newer)) return undefined;
-  const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
-  if (Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt) {
-    return isFenced(older, newer) && !isRestored(newer) ? newer : older;
-  }
-  return older.claim?.isReplaced === true ? newer : undefined;
-}
-
-/** The winner to remember. A server that has merely had no writes yet has not lost for good. */
-export function lastingWinner(rivals: Rivals): Member | undefined {
-  const { older, newer } = rivals;
-  const chosen = choosePrimary(rivals);
-  const isProven = chosen === older || !hasRunSinceFork(rivals) || followersLead(rivals) > 0;
-  return (isProven ? chosen : undefined) ?? chosenEarlier(rivals) ??
-    (isFenced(older, newer) ? chosen : undefined);
-}
-
-/** Whether no client can have had reason to choose the other server since. */
-function stillHolds(rivals: Rivals, remembered: Member | undefined): boolean {
-  const { older, newer } = rivals;
-  if (remembered === newer) return !isAhead(rivals) || isFenced(older, newer);
-  return isAhead(rivals) || (older.trend?.restartedAt ?? -Infinity) < (newer.claim?.since ?? 0);
-}
-
-/** Whether this client knows of acknowledged writes that a change to `chosen` would give up. */
-function losesWrites(rivals: Rivals, chosen: Member, remembered: Member | undefined): boolean {
-  const { older } = rivals;
-  if (chosen.role === "primary" || chosen === remembered) return false;
-  if (chosen === older) return remembered !== undefined || older.claim?.isReplaced === true;
-  return remembered === older && lacksAny(rivals);
-}
-
-/** How many more transactions the older one has. */
-function leadOf({ older, newer }: Rivals): number {
-  return transactionsOf(older) - transactionsOf(newer);
-}
-
-/** Whether the older one has gone on taking writes. Beside a newer one in use, a few may be from before a freeze. */
-function isAhead(rivals: Rivals): boolean {
-  return leadOf(rivals) > (isInUse(rivals.newer) && hasRunSinceFork(rivals) ? FAR_MORE : 0);
-}
-
 /** Whether it may have taken a write. A former primary, or a copy of a stopped one, has kept its counters of rows. */
 function isInUse(member: Member): boolean {
   const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(member);
   return hasWritten !== false && position - forkedAt > PROMOTION_BYTES;
-}
-
-function hasRunSinceFork({ older, newer }: Rivals): boolean {
-  return (reportOf(older).startedAt ?? NaN) < earliestFork(newer);
 }
 
 /** PostgreSQL does not tell when it was promoted: after its start, and after the last commit that it replayed. */

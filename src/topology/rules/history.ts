@@ -8,14 +8,7 @@
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
-import {
-  findMember,
-  isAlike,
-  isInReadOnlyMode,
-  isSameServer,
-  updateMember,
-  writersOf,
-} from "./members.ts";
+import { findMember, isAlike, isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
 import { BRIEF_MS, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
@@ -34,20 +27,10 @@ export function withLastPrimary(topology: Topology, now: number): Topology {
   const leader = primaries.find(({ endpoint }) => endpoint.access === "readWrite") ?? primaries[0];
   const lastPrimary = lastPrimaryOf(leader, topology.lastPrimary);
   if (vacantSince === topology.vacantSince && lastPrimary === topology.lastPrimary) return topology;
-  const standIn = topology.standIn?.id === lastPrimary?.id ? topology.standIn : undefined;
-  return { ...withReplaced(topology, lastPrimary), vacantSince, lastPrimary, standIn };
-}
-
-/** Marks the last primary if another server has taken its place. In the first round none has had a write. */
-function withReplaced(topology: Topology, next: LastPrimary | undefined): Topology {
-  const { lastPrimary: last, firstRoundUntil } = topology;
-  if (last === undefined || last.id === next?.id || last.writableAt === -Infinity) return topology;
-  if (firstRoundUntil === Infinity || isSameServer(last.report, next?.report)) return topology;
-  return updateMember(
-    topology,
-    last.id,
-    (m) => ({ ...m, claim: m.claim && { ...m.claim, isReplaced: true } }),
-  );
+  const standIn = leader && leader.endpoint.id !== topology.standIn?.id
+    ? undefined
+    : topology.standIn;
+  return { ...topology, vacantSince, lastPrimary, standIn };
 }
 
 function lastPrimaryOf(

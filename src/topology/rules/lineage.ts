@@ -90,13 +90,14 @@ export function asReplica(
   const timeline = updated.timeline && Math.max(updated.timeline, epoch);
   const proven: Member = { ...updated, role: "replica", timeline };
   if ((report.replayedTimeline ?? -1) >= epoch) return proven;
-  if (member.role !== "outdated") {
-    if (!isBehind(updated, epoch)) return { ...updated, role: "replica" };
+  // One that only others have found outdated stays so, if it can show whom it follows.
+  const isKnown = (member.said ?? member.generation ?? report.receiving) !== undefined;
+  const role = member.role === "outdated" && isKnown ? member.role : "replica";
+  if (role === "replica" && !isBehind(updated, epoch)) return { ...updated, role };
+  if (role === "replica" || mayPresume) {
     const verdict = mayPresume && judgePresumed(topology, member, report, now);
     if (verdict === true) return proven;
-    return verdict === false
-      ? { ...updated, role: "outdated" }
-      : { ...updated, role: "replica", presumption: verdict };
+    return verdict ? { ...updated, role, presumption: verdict } : { ...updated, role: "outdated" };
   }
   if (report.receiving !== true) return updated;
   if (report.timeline !== undefined) {
@@ -129,6 +130,7 @@ function judgePresumed(
   const earlier = member.presumption?.epoch === epoch ? member.presumption : undefined;
   const since = earlier?.since ?? now;
   const primary = livingPrimary(topology);
+  if (topology.lastPrimary === undefined) return { epoch: undefined, since };
   if (primary?.said?.report.position === undefined) return { epoch, since };
   const hasRival = sourcesOf(topology).some((one) =>
     one.said?.report.followers !== 0 && isOtherServer(one, primary)
@@ -167,9 +169,9 @@ function isPresumed({ presumption, said }: Member, epoch: number): boolean {
     (presumption.epoch ?? epoch) === epoch;
 }
 
-/** Whether a replica gets reads only because it is presumed to follow the primary. */
+/** Whether the next reports have to show whom a replica follows. */
 export function isInDoubt(topology: Topology, member: Member): boolean {
-  return member.role === "replica" && member.presumption !== undefined &&
+  return member.role !== "foreign" && !member.claim && member.presumption !== undefined &&
     (member.timeline ?? Infinity) < generationOf(topology);
 }
 

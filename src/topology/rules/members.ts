@@ -45,6 +45,19 @@ export function runningPrimaries({ members }: Topology): readonly Member[] {
     );
 }
 
+/** Whether it has been decided against as the primary. */
+export function hasLost({ bar }: Member): boolean {
+  return bar?.reason === "replaced" || bar?.reason === "copy";
+}
+
+/** The bar, unless the report shows that the server has been rebuilt, or promoted again. */
+export function validBar(bar: Member["bar"], report: RoleReport): Member["bar"] {
+  if (bar === undefined || (bar.system ?? report.system) !== report.system) return undefined;
+  const { generation = Infinity, forkedAt = bar.forkedAt } = report;
+  const isSame = generation <= bar.generation && forkedAt === (bar.forkedAt ?? forkedAt);
+  return isSame || bar.reason === "foreign" ? bar : undefined;
+}
+
 export function reportOf({ said }: Member): RoleReport {
   return said?.report ?? { role: "replica" };
 }

@@ -21,6 +21,7 @@ import {
   areRivals,
   asPlainReplica,
   findMember,
+  hasLost,
   isSame,
   isSameServer,
   replaceMember,
@@ -75,22 +76,30 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const contest = contestOf(topology, member, leader);
     if (unanswered(contest).length > 0) continue;
-    if (isAccepted(contest)) return startEpoch(topology, { ...member, role: "primary" });
+    if (isAccepted(contest, isReachedByOthers(topology, now))) {
+      return startEpoch(topology, { ...member, role: "primary" });
+    }
     if (member.role !== "outdated") return replaceMember(topology, { ...member, role: "outdated" });
   }
   return topology;
 }
 
 /** Whether a new claim gets the role. If not, and the primary stays silent, `sole-primary.ts` decides for how long. */
-function isAccepted(contest: Contest): boolean {
+function isAccepted(contest: Contest, isOlderReached: boolean): boolean {
   const { newer, older } = contest;
   if (newer.generation === older?.generation) return false;
   if (!hasEvidence(newer)) return true;
   if (older?.claim !== undefined && older.absence === undefined) {
     return choosePrimary({ ...contest, older }) === newer;
   }
+  if (isOlderReached || (hasLost(newer) && older?.said === undefined)) return false;
   const lead = followersLead(contest);
   return lead === 0 ? !lacksAny(contest) : lead > 0;
+}
+
+/** Whether only this client is cut off from the primary. */
+export function isReachedByOthers({ seenByOthers }: Topology, now: number): boolean {
+  return now < (seenByOthers?.primaryUntil ?? now);
 }
 
 function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | undefined): boolean {

@@ -17,6 +17,17 @@ export interface Contest extends Pick<Topology, "assignment"> {
   readonly firstRoundUntil?: number | undefined;
 }
 
+/** The options that decide whether, and how soon, another primary is followed. */
+export interface PrimaryPolicy {
+  readonly failover: "manual" | "automatic";
+  readonly onHistoryChange: "follow" | "refuse";
+}
+
+/** Whether lasting read-only mode may move the writes to a server that lacks some. */
+export function mayCutOver(policy: PrimaryPolicy | undefined): boolean {
+  return policy?.onHistoryChange === "follow" && policy.failover === "manual";
+}
+
 /** For how long the answers of its rivals confirm a primary (our choice): no platform fails over much faster. */
 export const CONFIRMED_MS = 5_000;
 /** A restart, a switchover or a moment of read-only mode is usually over within this time (our choice). */
@@ -108,7 +119,9 @@ export function followersLead({ newer, older, replicas }: Contest): number {
     ).length;
   if (mine + theirs > 0) return mine - theirs;
   const others = older?.absence === undefined ? older?.said?.report.followers ?? 0 : 0;
-  return (newer.said?.report.followers ?? 0) - others;
+  // A server also counts archivers, backups and standbys that are not listed.
+  const listed = replicas.filter((m) => !m.absence && m.said?.report.receiving === true).length;
+  return Math.min(newer.said?.report.followers ?? 0, listed) - Math.min(others, listed);
 }
 
 /**

@@ -18,20 +18,24 @@
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import { choosePrimary } from "./choose-primary.ts";
 import { adoptHistory } from "./history.ts";
-import { isInReadOnlyMode, isSameServer, reportOf, transactionsOf, writersOf } from "./members.ts";
-import { BRIEF_MS, CONFIRMED_MS, contestOf, RECENT_MS } from "./primary-contest.ts";
+import {
+  hasLost,
+  isInReadOnlyMode,
+  isSameServer,
+  reportOf,
+  transactionsOf,
+  writersOf,
+} from "./members.ts";
+import { isReachedByOthers } from "./primary-claims.ts";
+import {
+  BRIEF_MS,
+  CONFIRMED_MS,
+  contestOf,
+  mayCutOver,
+  type PrimaryPolicy,
+  RECENT_MS,
+} from "./primary-contest.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
-
-/** The options that decide whether, and how soon, the only living primary is followed. */
-export interface PrimaryPolicy {
-  readonly failover: "manual" | "automatic";
-  readonly onHistoryChange: "follow" | "refuse";
-}
-
-/** Whether lasting read-only mode may move the writes to a server that lacks some. */
-export function mayCutOver({ failover, onHistoryChange }: PrimaryPolicy): boolean {
-  return onHistoryChange === "follow" && failover === "manual";
-}
 
 /** An address that moves may lead to the old server and the new one in turn (our choice). */
 const SETTLE_MS = 2_000;
@@ -54,9 +58,8 @@ export function followSolePrimary(
   const writers = writersOf(topology);
   const claimants = writers.filter(isUnusedPrimary);
   if (claimants.length === 0) return topology;
-  const { lastPrimary: former } = topology;
-  const primaries = writers.filter(({ role }) => role === "primary");
-  const leader = primaries.find(({ absence }) => absence === undefined);
+  const formerSystem = (topology.decision ?? topology.lastPrimary?.report)?.system;
+  const leader = writers.find(({ role, absence }) => role === "primary" && absence === undefined);
   if (leader !== undefined) {
     const next = claimants.find((m) =>
       m.role === "foreign" && !isInReadOnlyMode(reportOf(m)) &&
@@ -64,19 +67,19 @@ export function followSolePrimary(
         (mayCutOver(policy) && replacesFenced(topology, m, leader, now)))
     );
     if (next === undefined) return topology;
-    const standIn = { id: next.endpoint.id, since: now, former, isCutover: true };
+    const standIn = { id: next.endpoint.id, since: now, formerSystem, isCutover: true };
     return adoptHistory(topology, next, isInReadOnlyMode(reportOf(leader)) ? standIn : undefined);
   }
   const [best] = claimants.filter((m) => mayTakeWrites(topology, m)).toSorted((one, other) =>
     rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
   );
-  if (best === undefined) return topology;
+  if (best === undefined || isReachedByOthers(topology, now)) return topology;
   const waitMs = patienceMs(topology, best, policy);
-  if (!hasWaited(topology, best, primaries, waitMs) || isPrimaryStreaming(topology, best, now)) {
+  if (!hasWaited(topology, best, waitMs) || isPrimaryStreaming(topology, best, now)) {
     return topology;
   }
   const standIn = best.role === "foreign"
-    ? { id: best.endpoint.id, since: now, former }
+    ? { id: best.endpoint.id, since: now, formerSystem }
     : undefined;
   return adoptHistory(topology, best, standIn);
 }
@@ -94,30 +97,32 @@ const OWN_ADDRESS = 2;
 const PROMOTED = 3;
 
 /** How clearly the platform has chosen this server. */
-function rankOf({ lastPrimary, members }: Topology, member: Member): number {
+function rankOf({ lastPrimary, decision, members }: Topology, member: Member): number {
+  const lastId = (decision ?? lastPrimary)?.id;
   const isForeign = member.role === "foreign";
   if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
-  if (lastPrimary?.id === member.endpoint.id) return OWN_ADDRESS;
+  if (lastId === member.endpoint.id) return OWN_ADDRESS;
   if (!isForeign) return SAME_SYSTEM;
   // After an upgrade another server may lead, and the former primary be its replica.
-  const former = members.find(({ endpoint }) => endpoint.id === lastPrimary?.id);
+  const former = members.find(({ endpoint }) => endpoint.id === lastId);
   return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
 }
 
 /** Whether it was seen as a replica, and became a primary after that time with all it had. */
-function isPromoted({ claim }: Member, after = -Infinity): boolean {
-  return claim !== undefined && claim.wasReplica && !claim.hadMore && claim.since > after;
+function isPromoted({ claim, bar }: Member, after = -Infinity): boolean {
+  return claim?.wasReplica === true && !bar && !claim.hadMore && claim.since > after;
 }
 
 /** How long it must have been the only living primary. */
 function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
-  const { lastPrimary } = topology;
+  const { lastPrimary, decision } = topology;
   if (isSameServer(lastPrimary?.report, reportOf(member))) {
     return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
   }
-  if (policy.onHistoryChange === "refuse") return Infinity;
+  // A restart of the process ends a refusal, whatever its store has recorded.
+  if (policy.onHistoryChange === "refuse" && (lastPrimary || !decision)) return Infinity;
   // Only replicas have said which database is meant.
-  if (lastPrimary === undefined && member.role === "foreign") return 0;
+  if ((lastPrimary ?? decision) === undefined && member.role === "foreign") return 0;
   const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
   return policy.failover === "automatic" && !isAlone ? AUTOMATIC_MS : platformMs(topology, member);
 }
@@ -137,34 +142,38 @@ function platformMs(topology: Topology, member: Member): number {
   // A process that has just started did not see the promotion.
   const { claim } = member;
   const isFirstSeen = rank === SAME_SYSTEM && generation > epoch && claim?.hadMore === false &&
-    claim.since > (lastPrimary?.writableAt ?? -Infinity);
+    claim.since > (lastPrimary?.writableAt ?? -Infinity) && !hasLost(member);
   if (!isFirstSeen) return hasBetter ? PROMOTION_MS : BRIEF_MS;
   const isAnyUnheard = members.some((m) => m.said === undefined && m.absence === undefined);
   return hasBetter || isAnyUnheard ? BRIEF_MS / 2 : 0;
 }
 
+/** Since when this client's probes show it as the only running primary, without that role; `Infinity`: they do not. */
+export function aloneSince({ vacantSince = Infinity, members }: Topology, member: Member): number {
+  const lostAt = members.flatMap((m) => m.role === "primary" ? m.absence?.since ?? [] : []);
+  const steadySince = isUnusedPrimary(member) ? member.trend?.steadySince : undefined;
+  return Math.max(vacantSince, steadySince ?? Infinity, ...lostAt);
+}
+
 /** Whether probes show that it was alone for so long. Time in which nobody asked proves nothing. */
-function hasWaited(
-  { vacantSince = Infinity }: Topology,
-  { said, trend }: Member,
-  primaries: readonly Member[],
-  waitMs: number,
-): boolean {
-  const steadySince = trend?.steadySince ?? Infinity;
-  if (waitMs === 0) return primaries.every((m) => (m.absence?.at ?? 0) >= steadySince - RECENT_MS);
-  const absences = primaries.flatMap(({ absence }) => absence ?? []);
-  const dueAt = Math.max(vacantSince, steadySince, ...absences.map(({ since }) => since)) + waitMs;
-  return (said?.at ?? 0) >= dueAt && absences.every(({ at }) => at >= dueAt - RECENT_MS);
+function hasWaited(topology: Topology, member: Member, waitMs: number): boolean {
+  const { id, since = Infinity } = topology.seenByOthers?.alone ?? {};
+  const from = Math.min(aloneSince(topology, member), id === member.endpoint.id ? since : Infinity);
+  const dueAt = waitMs === 0 ? member.trend?.steadySince ?? Infinity : from + waitMs;
+  return (member.said?.at ?? 0) >= dueAt &&
+    writersOf(topology).every((m) =>
+      m.role !== "primary" || (m.absence?.at ?? 0) >= dueAt - RECENT_MS
+    );
 }
 
 /** Whether a replica shows that the primary lives, and only this process does not reach it. */
 function isPrimaryStreaming(topology: Topology, member: Member, now: number): boolean {
-  const { lastPrimary, vacantSince = now } = topology;
+  const { lastPrimary, decision: last = lastPrimary, vacantSince = now } = topology;
   const rank = rankOf(topology, member);
   const own = reportOf(member);
   if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, own)) return false;
   const isOwn = rank !== OTHER_SYSTEM;
-  if (lastPrimary === undefined && !isOwn) return false;
+  if (last === undefined && !isOwn) return false;
   const receivers = replicasOf(topology).filter((m) => reportOf(m).receiving === true);
   return receivers.some((replica) => {
     const { timeline } = reportOf(replica);
@@ -174,7 +183,7 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
     // The replicas of a frozen primary report that they receive for a minute, but get nothing.
     const grewAfter = replica.trend?.grewAfter ?? -Infinity;
     if (rank === PROMOTED) return grewAfter > Math.max(vacantSince, now - SETTLE_MS);
-    return lastPrimary !== undefined || transactionsOf(replica) > transactionsOf(member);
+    return last !== undefined || transactionsOf(replica) > transactionsOf(member);
   });
 }
 
@@ -186,7 +195,7 @@ function isBack(
   now: number,
 ): boolean {
   if (member.said?.at !== now) return false;
-  if (standIn?.id !== leader.endpoint.id || standIn.former?.report.system !== member.system) {
+  if (standIn?.id !== leader.endpoint.id || standIn.formerSystem !== member.system) {
     return false;
   }
   if (standIn.isCutover) {

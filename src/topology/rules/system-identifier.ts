@@ -36,10 +36,10 @@ export function withSystem(topology: Topology, id: string, report: RoleReport): 
     members.every((m, i) => m === topology.members[i]);
   if (isSame) return topology;
   // The primary so far belongs to another database, whose generations mean nothing here.
-  const isMistaken = isForeign({ system }, { system: topology.lastPrimary?.report.system });
+  const isMistaken = isForeign({ system }, topology.decision ?? topology.lastPrimary?.report ?? {});
   return {
     ...topology,
-    ...(isMistaken ? { epoch: 0, generations: false } : {}),
+    ...(isMistaken ? { epoch: 0, generations: false, decision: undefined } : {}),
     ...(system === undefined ? {} : { system }),
     members,
   };
@@ -97,16 +97,21 @@ const DECIDERS_MS = 3_000;
  * Whether a server that reports that it is a primary may get writes. On an endpoint declared as a
  * replica it must belong to the database of the others: a logical subscriber is a primary too.
  */
-export function mayTakeWrites({ members, lastPrimary }: Topology, member: Member): boolean {
+export function mayTakeWrites(
+  { members, lastPrimary, decision }: Topology,
+  member: Member,
+): boolean {
   const { endpoint, system, said, claim, trend, appointed } = member;
   const others = members.filter((m) => m.endpoint.role !== "replica");
   if (endpoint.role !== "replica" || system === undefined || others.length === 0) return true;
-  if (appointed === true || lastPrimary?.id === endpoint.id) return true;
-  const known = [lastPrimary?.report, ...others].flatMap((one) => one?.system ?? []);
+  if (appointed === true || (decision ?? lastPrimary)?.id === endpoint.id) return true;
+  const known = [decision ?? lastPrimary?.report, ...others].flatMap((one) => one?.system ?? []);
   if (known.length > 0) return known.includes(system);
   // No other endpoint has answered. A server on its first timeline never was a standby.
   if (said?.report.generation === 1) return false;
-  return claim?.wasReplica === true || others.every(({ absence }) => absence !== undefined) ||
+  // Another client has seen it as the primary, or this one as a replica.
+  if (member.role === "primary" || claim?.wasReplica === true) return true;
+  return others.every(({ absence }) => absence !== undefined) ||
     (said?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
 }
 
@@ -132,14 +137,14 @@ export function withReplicasOnly(topology: Topology): Topology {
   const system = answering[0]?.system;
   const isMoved = topology.lastPrimary === undefined && system !== undefined &&
     answering.every((m) =>
-      m.role === "foreign" && m.system === system && m.said?.report.role === "replica"
+      m.role === "foreign" && m.system === system && m.said?.report.role === "replica" && !m.bar
     );
   if (!isMoved) return topology;
   const members = topology.members.map((m): Member => {
     if (m.system === undefined) return m;
     return { ...m, role: m.system === system ? "replica" : "foreign" };
   });
-  return { ...topology, system, members };
+  return { epoch: 0, system, members };
 }
 
 /**

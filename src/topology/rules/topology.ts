@@ -10,7 +10,7 @@
  *   writes away. "Primary" changes no role, because an old primary that came back reports it too:
  *   an inspection has to follow.
  * - **Other processes** (`hinted`) report a role that this process has not heard from the endpoint
- *   itself: it counts as a declared one.
+ *   itself: it counts as a declared one. Their decisions (`recorded`) count as its own.
  * - **An operator** (`assigned`) makes a primary until the database contradicts: the endpoint
  *   reports that it is a replica, or another endpoint has a higher generation.
  *
@@ -48,7 +48,7 @@ import {
 } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
-import { decideRunning } from "./running-primaries.ts";
+import { decideRunning, withDecision } from "./decision.ts";
 import { asReplica, newestOf } from "./lineage.ts";
 import {
   isForeign,
@@ -65,11 +65,13 @@ import {
   isSameServer,
   replaceMember,
   updateMember,
+  validBar,
   withMembers,
 } from "./members.ts";
 import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
 import { isAbandoned, withLastPrimary } from "./history.ts";
-import { followSolePrimary, mayCutOver, type PrimaryPolicy } from "./sole-primary.ts";
+import type { PrimaryPolicy } from "./primary-contest.ts";
+import { followSolePrimary } from "./sole-primary.ts";
 import { nextTrend } from "./trend.ts";
 
 const PLATFORM_DECIDES: PrimaryPolicy = { failover: "manual", onHistoryChange: "follow" };
@@ -90,11 +92,10 @@ export type TopologyEvent =
   }
   /** A handshake or a status message reported a role. */
   | { readonly type: "told"; readonly id: string; readonly role: Role }
-  /**
-   * Other processes report its role: worth as much as a declaration. `unknown`: they contradict
-   * each other.
-   */
-  | { readonly type: "hinted"; readonly id: string; readonly role: Role | "unknown" }
+  /** Other processes report its role: worth as much as a declaration. `unknown`: they contradict each other. */
+  | { readonly type: "hinted"; readonly id: string; readonly role: Member["role"] }
+  /** The store's record was taken over (`sharing/rules/take-over.ts`). */
+  | { readonly type: "recorded"; readonly topology: Topology }
   /** An operator switched the roles. */
   | { readonly type: "assigned"; readonly from: string; readonly to: string }
   | { readonly type: "added"; readonly member: Member }
@@ -114,11 +115,11 @@ export function stepTopology(
   policy: PrimaryPolicy = PLATFORM_DECIDES,
 ): Topology {
   const lone = event.type === "reported" ? withLonePrimary(topology, event, now) : undefined;
-  if (lone !== undefined) return withLastPrimary(lone, now);
+  if (lone !== undefined) return withDecision(withLastPrimary(lone, now), now);
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
   const settle = (next: Topology): Topology =>
-    withLastPrimary(decideRunning(next, mayCutOver(policy), now), now);
+    withDecision(withLastPrimary(decideRunning(next, policy, now), now), now);
   const noted = settle(applied);
   if (event.type !== "reported" && event.type !== "missed") return noted;
   const followed = followSolePrimary(noted, policy, now);
@@ -160,6 +161,8 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
       return updateMember(topology, event.id, (m) => applyHandshake(topology, m, event.role, now));
     case "hinted":
       return applyHint(topology, event.id, event.role);
+    case "recorded":
+      return event.topology;
     case "assigned":
       return applyAssignment(topology, event.from, event.to, now);
     case "added":
@@ -180,7 +183,7 @@ function applyReport(topology: Topology, id: string, report: RoleReport, now: nu
   const before = findMember(topology, id);
   if (before === undefined) return topology;
   const reported = withReport(before, report, now);
-  const member: Member = { ...before, trend: reported.trend };
+  const member: Member = { ...before, trend: reported.trend, bar: reported.bar };
   if (isForeign(topology, member)) {
     return replaceMember(topology, { ...reported, appointed: undefined });
   }
@@ -209,6 +212,7 @@ function withReport(member: Member, report: RoleReport, now: number): Member {
     confirmedAt: now,
     said: { report, at: now },
     claim: report.role === "primary" ? claimOf(member, report, now) : undefined,
+    bar: validBar(member.bar, report),
     absence: undefined,
   };
 }
@@ -303,7 +307,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
  * no generation: a wrong one would make the true primary an outdated one, on all processes and for
  * good. The endpoint's first report corrects it.
  */
-function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topology {
+function applyHint(topology: Topology, id: string, role: Member["role"]): Topology {
   const member = findMember(topology, id);
   if (member === undefined || member.confirmedAt !== undefined) return topology;
   if (role !== "primary") return replaceMember(topology, { ...member, role });

@@ -155,7 +155,7 @@ it("a process runs its own health checks for an endpoint unknown to the elected 
   const store = memoryStore({ clock: stage.clock });
   const elected = stage.isolate({ store });
   await read(stage, elected);
-  await stage.clock.advance(5_000);
+  await stage.clock.advance(12_000);
   const d = server(stage.clock, "replica");
   const other = stage.isolate({ store });
   await read(stage, other);

@@ -125,7 +125,7 @@ describe("shared replication lag", () => {
     const there = server(stage.clock, "replica");
     const elected = stage.isolate({ store, endpoints: reached(stage, { b: there }) });
     await read(stage, elected);
-    await stage.clock.advance(5_000);
+    await stage.clock.advance(12_000);
     const db = stage.isolate({ store, readPreference: fresh });
     for (let i = 0; i < 30; i++) {
       await read(stage, db);

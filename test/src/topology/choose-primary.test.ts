@@ -15,7 +15,10 @@ async function play(history: string, count = 2, hasStore = false) {
   const p = new Platform();
   const { servers, endpoints } = replicated(p, count);
   const options = hasStore ? { store: new StagedStore(p.clock) } : {};
-  const watching = await p.open(endpoints(), { ...options, probe: { intervalMs: 1_000 } });
+  const watching = await p.open(endpoints(), {
+    ...options,
+    probe: { intervalMs: hasStore ? 0 : 1_000 },
+  });
   for (const step of `a 1, ${history}`.split(", ")) {
     const [id = "", action] = step.split(" ");
     const server = servers["abc".indexOf(id)] as Server;
@@ -29,7 +32,7 @@ async function play(history: string, count = 2, hasStore = false) {
 
 test.each([
   ["b promote, a 1", 2, "a", "a"],
-  ["b promote, a 300, b 5", 2, "a", "a"],
+  ["b promote, a 300, b 5", 2, REFUSED, "a"],
   ["b promote, a 5, b stop, b resume", 2, "a", "a"],
   ["b promote", 2, REFUSED, "a"],
   ["b promote, a 20, b 900", 2, REFUSED, "a"],
@@ -44,10 +47,10 @@ test.each([
   ["a freeze, b promote, b 5, a resume, a 50", 2, REFUSED, "b"],
   ["a freeze, b promote, b 1, a resume, a 1", 2, "b", "b"],
   ["b promote", 3, "a", "a"],
-  ["b promote, a 20, b 900", 3, "a", "a"],
+  ["b promote, a 20, b 900", 3, REFUSED, "a"],
   ["b promote, b lead, a 300", 3, "b", "b"],
   ["a stop, b promote, b 300, a resume", 3, "b", "b"],
-  ["a stop, b promote, b 5, a resume", 3, REFUSED, "b"],
+  ["a stop, b promote, b 5, a resume", 3, "b", "b"],
   ["b promote, c promote, a 1", 3, "a", "a"],
 ])(
   "after %s (%i servers) a new client gets %s, a watching one %s",

@@ -22,8 +22,9 @@ describe.each(CASES)(
   ({ mode, isReversed, hasStore }) => {
     function pair(kind: object) {
       const p = new Platform();
-      const blue = p.node("primary", { transactions: 520, followers: 1 });
+      const blue = p.node("primary", { transactions: 520, isSubscriber: false });
       const green = Object.assign(p.node("primary"), kind);
+      if ("generation" in kind) green.facts.isSubscriber = true;
       for (const node of [blue, green]) {
         const { answer } = node;
         node.answer = (text, params) =>
@@ -88,7 +89,7 @@ describe.each(CASES)(
 
     test("a fresh client sends no write to an older timeline", async () => {
       const { p, blue, green, create, fence } = pair({ generation: 2 });
-      blue.facts.followers = 0;
+      green.facts.isSubscriber = false;
       fence(green);
       expect((await p.write(create())).by).toBe("QUERY");
       expect(writesOn(blue)).toBe(0);

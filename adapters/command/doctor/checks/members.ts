@@ -42,8 +42,11 @@ export function membersOf(inspections: readonly Inspection[]): ClusterMembers {
     }),
   );
   const servers = [...sameAs.keys()];
+  const replicas = servers.filter(({ role }) => role.role === "replica");
   const byPrecedence = (a: InspectedServer, b: InspectedServer): number =>
-    servers.indexOf(a) < servers.indexOf(b) ? precedence(a, b) : -precedence(b, a);
+    servers.indexOf(a) < servers.indexOf(b)
+      ? precedence(a, b, replicas)
+      : -precedence(b, a, replicas);
   const primaries = servers.filter(({ role }) => role.role === "primary").toSorted(byPrecedence);
   const system = (primaries[0] ?? servers[0])?.role.system;
   const isSameCluster = ({ role }: InspectedServer): boolean =>
@@ -52,7 +55,7 @@ export function membersOf(inspections: readonly Inspection[]): ClusterMembers {
   return {
     primary,
     stale,
-    replicas: servers.filter((server) => server.role.role === "replica" && isSameCluster(server)),
+    replicas: replicas.filter(isSameCluster),
     foreign: servers.filter((server) => !isSameCluster(server)),
     unknown: inspections.filter((inspection) => "failureFinding" in inspection).length,
     sameAs,

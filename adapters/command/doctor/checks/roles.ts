@@ -28,11 +28,13 @@ function noPrimary({ primary, replicas, unknown }: ClusterMembers): readonly Doc
   return [finding("no-primary", servers, { servers: list(servers) })];
 }
 
-function twoPrimaries({ primary, stale }: ClusterMembers): readonly DoctorFinding[] {
+function twoPrimaries({ primary, stale, replicas }: ClusterMembers): readonly DoctorFinding[] {
   if (primary === undefined) return [];
   return stale.map((member) => {
     const values = { server: nameOf(primary), ...hostAndPortOf(primary), stale: nameOf(member) };
-    const name = precedence(primary, member) === 0 ? "two-primaries/undecided" : "two-primaries";
+    const name = precedence(primary, member, replicas) === 0
+      ? "two-primaries/undecided"
+      : "two-primaries";
     return finding(name, [primary, member].map(addressOf), values);
   });
 }

@@ -7,6 +7,7 @@
  * @module
  */
 
+import { decisionIds, isDecisionId, withDecisions } from "../decision-codec.ts";
 import { isRecordId, recordIds, recordsIn } from "../record-codec.ts";
 import type { KnownServer } from "../../../model/shared-state.ts";
 import {
@@ -64,7 +65,9 @@ export function toStored(cluster: Cluster): object {
       : { id: `${head} ${digest(key)} `, ...(key === id ? {} : { longId: id }) };
   });
   const records = recordIds(alerts, changes).map((id) => ({ id }));
-  return { ...rest, endpoints: [...rest.endpoints, ...rows, ...records] };
+  const decisions = decisionIds(rest.endpoints).map((id) => ({ id }));
+  const endpoints = rest.endpoints.map(({ decision: _, ...endpoint }) => endpoint);
+  return { ...rest, endpoints: [...endpoints, ...rows, ...decisions, ...records] };
 }
 
 function itemsOf(fields: Fields, name: string, limit: number): readonly unknown[] {
@@ -82,12 +85,17 @@ export function fromStored(value: unknown): Cluster | undefined {
   const entries = itemsOf(
     fields,
     "endpoints",
-    MAX_ENDPOINTS + MAX_SERVERS + MAX_ALERTS + MAX_CHANGES,
+    2 * MAX_ENDPOINTS + MAX_SERVERS + MAX_ALERTS + MAX_CHANGES,
   );
   const rows = entries.filter((one) => ROW.test(textOf(one, "id")));
-  const endpoints = entries.filter((one) => !rows.includes(one) && !isRecordId(textOf(one, "id")));
+  const endpoints = entries.filter((one) => {
+    const id = textOf(one, "id");
+    return !ROW.test(id) && !isRecordId(id) && !isDecisionId(id);
+  });
   const read = toCluster({ ...fields, endpoints });
-  const plain = read && { ...read, ...recordsIn(entries.map((one) => textOf(one, "id"))) };
+  const ids = entries.map((one) => textOf(one, "id"));
+  const plain = read &&
+    { ...read, endpoints: withDecisions(read.endpoints, ids), ...recordsIn(ids) };
   if (plain === undefined || rows.length === 0) return plain;
   const others = itemsOf(fields, "otherAssignments", MAX_ASSIGNMENTS).flatMap((one) =>
     readBy(ASSIGNED, one) ?? []

@@ -143,7 +143,7 @@ describe("a real failover", () => {
     expect(roles(heard)).toEqual({ a: "outdated", b: "primary" });
   });
 
-  test("by manual promotion is followed if no write is missing, or once replicas follow", () => {
+  test("by manual promotion is followed if no write is missing, and disputed if replicas move to a copy", () => {
     expect(roles(after(two, [60, "b", promoted(2, 500)], [60, "a", primary(1, 500)]))).toEqual({
       a: "outdated",
       b: "primary",
@@ -161,7 +161,7 @@ describe("a real failover", () => {
       [70, "c", replica(2, 500)],
       [70, "a", primary(1, 700)],
     );
-    expect(roles(told)).toEqual({ a: "outdated", b: "primary", c: "replica" });
+    expect(told.disputed).toEqual(["a", "b"]);
   });
 
   test("is not undone when the old primary restarts and replicas reconnect to it", () => {

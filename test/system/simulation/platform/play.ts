@@ -8,7 +8,7 @@
 
 import type { Random } from "../../../../src/ports/runtime.ts";
 import { FAR_MORE } from "../../../../src/topology/rules/choose-primary.ts";
-import type { PrimaryPolicy } from "../../../../src/topology/rules/sole-primary.ts";
+import type { PrimaryPolicy } from "../../../../src/topology/rules/primary-contest.ts";
 import { seeded } from "../../../support/virtual.ts";
 import type { Ended } from "../failover/play.ts";
 import { Breach } from "../failover/watch.ts";

@@ -3,7 +3,7 @@
 import type { Topology } from "../../../../src/model/topology.ts";
 import type { Random } from "../../../../src/ports/runtime.ts";
 import { undecidedBy } from "../../../../src/topology/rules/primary-claims.ts";
-import type { PrimaryPolicy } from "../../../../src/topology/rules/sole-primary.ts";
+import type { PrimaryPolicy } from "../../../../src/topology/rules/primary-contest.ts";
 import { stepTopology, type TopologyEvent } from "../../../../src/topology/rules/topology.ts";
 import { member } from "../../../src/model/member.ts";
 import type { Cluster, Server } from "./cluster.ts";

@@ -1,0 +1,119 @@
+/**
+ * A client's exchange of decisions with its store: it takes over a new record (`rules/take-over.ts`), and proposes what the
+ * record lacks (`rules/record-decision.ts`).
+ *
+ * @module
+ */
+
+import { type Decision, isSameHistory } from "../model/decision.ts";
+import type { Member, Topology } from "../model/topology.ts";
+import { isManaged } from "../topology/presumed-primary.ts";
+import { findMember, isAlike } from "../topology/rules/members.ts";
+import { RECENT_MS } from "../topology/rules/primary-contest.ts";
+import { aloneSince } from "../topology/rules/sole-primary.ts";
+import { updateTopology } from "../topology/update-topology.ts";
+import type { CachedSnapshot } from "./rules/merge.ts";
+import { hasRejoined } from "./rules/record-decision.ts";
+import { type DecisionRecord, isSamePrimary, recordIn, takeOver } from "./rules/take-over.ts";
+import type { SharedState, SharingClient } from "./state.ts";
+
+/** Applies the snapshot's record, unless the client knows it or a later one. */
+export function applyDecisions(
+  client: SharingClient,
+  sharedState: SharedState,
+  cached: CachedSnapshot,
+): DecisionRecord {
+  const record = recordIn(client.topology, decides(client) ? cached.endpoints : []);
+  const isNew = record.number > sharedState.decisionNumber;
+  if (isNew) sharedState.decisionNumber = record.number;
+  const taken = isNew
+    ? takeOver(client.topology, record, client.settings.recovery)
+    : client.topology;
+  const seenByOthers = sightingsIn(taken, record, client.settings.sharing.rules.evidenceMs);
+  const topology = isAlike(seenByOthers, taken.seenByOthers) ? taken : { ...taken, seenByOthers };
+  updateTopology(client, { type: "recorded", topology });
+  return record;
+}
+
+/** Where a service fails over behind each address, there is nothing to decide. */
+function decides(client: SharingClient): boolean {
+  return [...client.endpoints.values()].some((one) => !isManaged(client, one));
+}
+
+function sightingsIn(
+  topology: Topology,
+  { entries }: DecisionRecord,
+  validMs: number,
+): Topology["seenByOthers"] {
+  const { id = "", answeredAt = -Infinity, suspectSince, held } =
+    entries.find((one) => one.id === topology.decision?.id) ?? {};
+  const lostAt = findMember(topology, id)?.absence?.since ?? Infinity;
+  if (answeredAt > lostAt + RECENT_MS && suspectSince === undefined && held !== true) {
+    return { primaryUntil: answeredAt + validMs };
+  }
+  const alone = entries.find((one) => one.aloneSince !== undefined);
+  return alone?.aloneSince === undefined
+    ? undefined
+    : { alone: { id: alone.id, since: alone.aloneSince } };
+}
+
+/** What the client has decided and the record lacks, by endpoint, with the primary; empty: there is nothing to propose. */
+export function proposedDecisions(
+  client: SharingClient,
+  { cached }: SharedState,
+): ReadonlyMap<string, Decision> {
+  const { topology, topology: { decision, disputed } } = client;
+  const proposed = new Map<string, Decision>();
+  if (cached === undefined || decision === undefined || disputed || !decides(client)) {
+    return proposed;
+  }
+  const record = recordIn(topology, cached.endpoints);
+  const { role, claim, said, absence, bar } = findMember(topology, decision.id) ?? {};
+  // Only what the primary itself has confirmed is proposed.
+  if (role !== "primary" || claim === undefined || absence || bar) return proposed;
+  const isRecorded = record.primary !== undefined &&
+    isSamePrimary(topology, decision, record.primary);
+  if (!isRecorded && (said?.at ?? 0) < (record.primary?.at ?? -Infinity)) return proposed;
+  for (const member of topology.members) {
+    const own = currentBar(member);
+    if (own !== undefined && lacksBar(record, member.endpoint.id, own)) {
+      proposed.set(member.endpoint.id, own);
+    }
+  }
+  const { id, ...primary } = decision;
+  return isRecorded && proposed.size === 0 ? proposed : proposed.set(id, primary);
+}
+
+/** The member's bar, as of its last report. */
+function currentBar({ role, bar, system, said }: Member): Decision | undefined {
+  const at = Math.max(bar?.at ?? -Infinity, said?.at ?? -Infinity);
+  if (role === "foreign" && said !== undefined) {
+    return { reason: "foreign", system, generation: 0, at };
+  }
+  return bar && (role === "foreign") === (bar.reason === "foreign") ? { ...bar, at } : undefined;
+}
+
+function lacksBar({ bars, entries }: DecisionRecord, id: string, own: Decision): boolean {
+  if (entries.some((one) => one.id === id && hasRejoined(one, own))) return false;
+  const recorded = bars.get(id);
+  if (recorded === undefined) return true;
+  const isSame = recorded.reason === own.reason &&
+    (own.reason === "foreign" || isSameHistory(recorded, own));
+  return !isSame && own.at > recorded.at;
+}
+
+/** Returns whether the client has something new to tell of the primary. A proposal that was refused waits for the next sync. */
+export function noteProposal(client: SharingClient, sharedState: SharedState): boolean {
+  const { topology } = client;
+  const decisions = [...proposedDecisions(client, sharedState)].map((
+    [id, one],
+  ) => [id, one.reason, one.system, one.generation]);
+  const waitsFor = topology.members.filter((m) =>
+    !topology.seenByOthers && aloneSince(topology, m) < Infinity
+  );
+  const news = [...decisions, ...waitsFor.map(({ endpoint }) => endpoint.id)];
+  const summary = [sharedState.decisionNumber, ...news].join();
+  const isNew = news.length > 0 && summary !== sharedState.lastProposal;
+  sharedState.lastProposal = summary;
+  return isNew;
+}

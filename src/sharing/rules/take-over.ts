@@ -1,0 +1,224 @@
+/**
+ * How a client takes over the store's record: the primary, its history and the barred servers. A new client is then a warm
+ * one that has been idle, and `topology/` decides again only when a server contradicts it.
+ *
+ * @module
+ */
+
+import {
+  type BarReason,
+  continues,
+  type Decision,
+  isBar,
+  isForPrimary,
+  isSameHistory,
+  type PrimaryDecision,
+} from "../../model/decision.ts";
+import type { Member, StandIn, Topology } from "../../model/topology.ts";
+import { isBehind } from "../../topology/rules/lineage.ts";
+import {
+  areRivals,
+  findMember,
+  hasLost,
+  isSameServer,
+  validBar,
+  withMembers,
+} from "../../topology/rules/members.ts";
+import type { PrimaryPolicy } from "../../topology/rules/primary-contest.ts";
+import { isForeign } from "../../topology/rules/system-identifier.ts";
+import type { CachedEndpoint } from "./merge.ts";
+
+/** What the store has recorded about a client's endpoints. */
+export interface DecisionRecord {
+  /** Rises with each decision; 0: there is none. */
+  readonly number: number;
+  readonly primary: PrimaryDecision | undefined;
+  readonly bars: ReadonlyMap<string, Decision<BarReason>>;
+  readonly entries: readonly CachedEndpoint[];
+}
+
+/** Clients with other addresses of the same servers may each have recorded a primary: the latest counts. */
+export function recordIn(topology: Topology, all: readonly CachedEndpoint[]): DecisionRecord {
+  const entries = all.filter(({ id }) => findMember(topology, id) !== undefined);
+  const bars = new Map<string, Decision<BarReason>>();
+  let primary: PrimaryDecision | undefined;
+  let number = 0;
+  for (const { id, decision } of entries) {
+    number = Math.max(number, decision?.number ?? 0);
+    if (isBar(decision)) bars.set(id, decision);
+    if (isForPrimary(decision) && decision.at > (primary?.at ?? -Infinity)) {
+      primary = { ...decision, id };
+    }
+  }
+  return { number, primary, bars, entries };
+}
+
+/** The topology after a record that is new to the client. */
+export function takeOver(
+  topology: Topology,
+  record: DecisionRecord,
+  policy: PrimaryPolicy,
+): Topology {
+  const { primary } = record;
+  const target = primary && findMember(topology, primary.id);
+  if (primary === undefined || target === undefined) return topology;
+  if (target.draining || target.endpoint.access === "readOnly") return topology;
+  const { decision: own, lastPrimary } = topology;
+  if (own !== undefined && isSamePrimary(topology, own, primary)) {
+    const decision = own.id === primary.id ? { ...primary, at: Math.max(own.at, primary.at) } : own;
+    return withBars(
+      { ...topology, decision, standIn: topology.standIn ?? standInOf(primary) },
+      record,
+    );
+  }
+  if (meansOtherCluster(topology, record, primary)) return topology;
+  if (lastPrimary === undefined) {
+    const barred = withBars(topology, record);
+    return isOvertaken(record, primary) || contradicts(target, primary)
+      ? barred
+      : withPrimary(barred, primary);
+  }
+  if (!outranks(topology, record, primary, target)) return topology;
+  const barred = withBars(topology, record);
+  // Only the server's report shows whether it has all writes.
+  return policy.onHistoryChange === "refuse" ? barred : withPrimary(barred, primary);
+}
+
+/** Whether both decisions are for one server, perhaps at two addresses. */
+export function isSamePrimary(
+  topology: Topology,
+  own: PrimaryDecision,
+  recorded: PrimaryDecision,
+): boolean {
+  if (!isSameHistory(own, recorded)) return false;
+  const [one, other] = [own, recorded].map(({ id }) => findMember(topology, id));
+  return one === other || (!other?.absence && isSameServer(one?.said?.report, other?.said?.report));
+}
+
+/** The declared primary says which cluster is meant, unless clients have left that one. */
+function meansOtherCluster(
+  { members }: Topology,
+  { bars, entries }: DecisionRecord,
+  primary: PrimaryDecision,
+): boolean {
+  const id = members.find(({ endpoint }) => endpoint.role === "primary")?.endpoint.id;
+  if (id === undefined || id === primary.id) return false;
+  const bar = bars.get(id);
+  if (bar !== undefined) return bar.reason === "foreign" && bar.system !== primary.former?.system;
+  // Nothing is known of an address that has just been added.
+  const { role, outdated, suspectSince, phase = "closed" } = entries.find((one) => one.id === id) ??
+    {};
+  return (role ?? outdated ?? suspectSince) === undefined && phase === "closed";
+}
+
+/** Whether roles have been reported since that no decision covers yet: earlier releases record none. */
+function isOvertaken({ bars, entries }: DecisionRecord, primary: PrimaryDecision): boolean {
+  return entries.some(({ id, role }) => {
+    if (role === undefined || role.at <= primary.at) return false;
+    if (id === primary.id) return role.role === "replica" && bars.size === 0;
+    const newest = Math.max(primary.generation, bars.get(id)?.generation ?? 0);
+    return role.role === "primary" && (role.generation ?? 0) > newest;
+  });
+}
+
+function contradicts({ said }: Member, primary: PrimaryDecision): boolean {
+  if (said === undefined || said.at <= primary.at) return false;
+  return said.report.generation !== primary.generation || isForeign(primary, said.report);
+}
+
+/** Whether the record holds against the client's own primary. One that was made without knowing that server does not. */
+function outranks(
+  topology: Topology,
+  { bars }: DecisionRecord,
+  primary: PrimaryDecision,
+  target: Member,
+): boolean {
+  const { decision: own } = topology;
+  if (own === undefined) return false;
+  const isLater = primary.at > own.at;
+  // Open connections may still lead to the server that had the address before.
+  if (own.id === primary.id) return isLater;
+  if (contradicts(target, primary) || (own.reason === "commanded" && !isLater)) return false;
+  const present = findMember(topology, own.id);
+  const bar = bars.get(own.id);
+  if (present !== undefined && barOf(present, bar) !== undefined) {
+    return isLater || bar?.reason === "copy" || own.reason !== "alone" && own.reason !== "cutover";
+  }
+  if (!isLater || (hasLost(target) && isSameHistory(primary, target.bar))) return false;
+  const isGone = present?.role !== "primary" || present.absence !== undefined;
+  return isGone || (continues(primary, own) && !isSameHistory(primary, own));
+}
+
+/** The recorded bar, unless the server has reported something else since. */
+function barOf({ said }: Member, bar: Member["bar"]): Member["bar"] {
+  return bar === undefined || said === undefined || said.at <= bar.at
+    ? bar
+    : validBar(bar, said.report);
+}
+
+function withBars(topology: Topology, { bars, primary }: DecisionRecord): Topology {
+  return withMembers(topology, (m) => {
+    if (m.endpoint.id === primary?.id) return m.bar ? { ...m, bar: undefined } : m;
+    const bar = barOf(m, bars.get(m.endpoint.id));
+    if (bar === undefined) return m;
+    // The primary keeps its role until another server has it.
+    if (m.role === "primary" || topology.decision === undefined) return { ...m, bar };
+    return asBarred(m, bar);
+  });
+}
+
+function asBarred(member: Member, bar: Decision<BarReason>): Member {
+  if (bar.reason === "foreign") return { ...member, bar, role: "foreign", system: bar.system };
+  return { ...member, bar, role: "outdated" };
+}
+
+/** What a server reported before the decision must not undo it. */
+const NO_REPORT = { said: undefined, claim: undefined } as const;
+
+function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
+  const { id, system = topology.system, generation, former, at } = primary;
+  const target = findMember(topology, id) as Member;
+  const members = topology.members.map((before): Member => {
+    const isStale = (before.said?.at ?? Infinity) <= at;
+    if (before === target) {
+      const isReported = before.claim?.generation === generation && before.system === system;
+      const absence = (before.absence?.at ?? at) > at ? before.absence : undefined;
+      return {
+        ...before,
+        ...(!isReported && NO_REPORT),
+        role: "primary",
+        system,
+        generation,
+        timeline: generation,
+        absence,
+      };
+    }
+    const m = isStale && before.claim && !before.absence ? { ...before, ...NO_REPORT } : before;
+    if (m.bar !== undefined && (m.bar.reason === "foreign") === isForeign(primary, m.bar)) {
+      return asBarred(m, m.bar);
+    }
+    if (isForeign(primary, m)) return { ...m, role: "foreign" };
+    if (m.role === "primary" && areRivals(m, target)) {
+      return { ...m, role: m.confirmedAt === undefined ? "unknown" : "outdated" };
+    }
+    const isElsewhere = isBehind(m, generation) || (m.timeline ?? 0) > generation;
+    return m.role === "replica" && isElsewhere ? { ...m, role: "outdated" } : m;
+  });
+  return {
+    ...topology,
+    ...(system !== undefined && { system }),
+    generations: true,
+    epoch: generation,
+    abandonedEpoch: former?.system === system ? former?.generation : undefined,
+    standIn: standInOf(primary),
+    assignment: undefined,
+    decision: primary,
+    members,
+  };
+}
+
+function standInOf({ id, reason, system, former, at }: PrimaryDecision): StandIn | undefined {
+  const hasLeftCluster = former !== undefined && former.system !== system;
+  if (!hasLeftCluster || (reason !== "cutover" && reason !== "alone")) return undefined;
+  return { id, since: at, formerSystem: former.system, isCutover: reason === "cutover" };
+}

@@ -1,0 +1,80 @@
+/**
+ * Decides between running primaries, and keeps the result: who the primary is, and who is barred. A pure part of `topology.ts`.
+ *
+ * @module
+ */
+
+import {
+  type BarReason,
+  continues,
+  formerHistory,
+  type History,
+  isSameHistory,
+  type PrimaryReason,
+} from "../../model/decision.ts";
+import type { Member, Topology } from "../../model/topology.ts";
+import { choosePrimary } from "./choose-primary.ts";
+import { adoptHistory } from "./history.ts";
+import { findMember, hasLost, isInReadOnlyMode, runningPrimaries, withMembers } from "./members.ts";
+import { startEpoch, undecidedBy } from "./primary-claims.ts";
+import { CONFIRMED_MS, contestOf, type PrimaryPolicy } from "./primary-contest.ts";
+
+/** Gives the role to the server that wins against every other. Without one the roles stay, and are disputed. */
+export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: number): Topology {
+  const all = runningPrimaries(topology);
+  if (all.length < 2) return topology.disputed ? { ...topology, disputed: undefined } : topology;
+  if (all.some(({ endpoint }) => undecidedBy(topology, endpoint.id).length > 0)) return topology;
+  const sorted = all.toSorted((one, other) => (one.generation ?? 0) - (other.generation ?? 0));
+  const pairs = sorted.flatMap((newer, i) =>
+    sorted.slice(0, i).map((older) => ({ ...contestOf(topology, newer, older), older, policy }))
+  );
+  const winner = all.find((m) =>
+    pairs.every((pair) => (pair.older !== m && pair.newer !== m) || choosePrimary(pair) === m)
+  );
+  // A rival's old report is no reason to go there: the next write asks it again.
+  const isDecided = winner?.role === "primary" || now - (winner?.said?.at ?? NaN) <= CONFIRMED_MS;
+  if (!winner || !isDecided) return { ...topology, disputed: all.map((m) => m.endpoint.id) };
+  const { generation = 0 } = winner;
+  const decided = withMembers({ ...topology, disputed: undefined }, (m) => {
+    if (m === winner || !all.includes(m) || hasLost(m)) return m;
+    return barred(m, (m.generation ?? 0) > generation ? "copy" : "replaced", now);
+  });
+  if (winner.role === "primary" && generation === topology.epoch) return decided;
+  if (generation < topology.epoch) return adoptHistory(decided, winner, undefined);
+  return startEpoch(decided, { ...winner, role: "primary" });
+}
+
+/** Notes a new primary once it has reported, and bars the last one if that does not answer. */
+export function withDecision(topology: Topology, now: number): Topology {
+  const { decision: last, lastPrimary, system, epoch } = topology;
+  const primary = findMember(topology, lastPrimary?.id ?? "");
+  if (primary?.role !== "primary" || primary.claim?.generation !== epoch) return topology;
+  const next = { id: primary.endpoint.id, system, generation: epoch };
+  const reason = reasonFor(topology, primary, next);
+  if (next.id === last?.id && isSameHistory(next, last) && reason !== "commanded") return topology;
+  const decision = { ...next, reason, at: now, former: formerHistory(last, next) };
+  return withMembers({ ...topology, decision }, (m) => {
+    if (m === primary) return m.bar ? { ...m, bar: undefined } : m;
+    if (m.endpoint.id !== last?.id || m.role !== "outdated" || m.absence === undefined) return m;
+    return barred(m, reason === "alone" ? "abandoned" : "replaced", now);
+  });
+}
+
+function reasonFor(topology: Topology, primary: Member, next: History): PrimaryReason {
+  const { decision: last, assignment, standIn } = topology;
+  const isAssigned = assignment?.to === primary.endpoint.id;
+  if (isAssigned && assignment.at > (last?.at ?? -Infinity)) return "commanded";
+  if (standIn !== undefined && next.system !== last?.system) {
+    return standIn.isCutover ? "cutover" : "alone";
+  }
+  const former = findMember(topology, last?.id ?? "");
+  if (last === undefined || former === undefined) return "found";
+  if (!former.absence && isInReadOnlyMode(former.said?.report)) return "cutover";
+  if (!hasLost(primary) && !isSameHistory(next, last) && continues(next, last)) return "promoted";
+  return former.absence ? "alone" : "found";
+}
+
+function barred(member: Member, reason: BarReason, at: number): Member {
+  const { system, generation = 0, claim } = member;
+  return { ...member, bar: { reason, system, generation, at, forkedAt: claim?.forkedAt } };
+}
