@@ -29,7 +29,10 @@ export async function verify(
 
 /** Whether the bookmark is of the known primary, or of one of its predecessors. */
 export function isCurrent({ client }: SessionScope, bookmark: Bookmark): boolean {
-  const { system, timeline } = client.replicationPositions.history;
+  const { system, timeline, primary } = client.replicationPositions.history;
+  const { decision, lastPrimary } = client.topology;
+  // The store's record does not show that the primary's address still leads there.
+  if (decision !== undefined && (lastPrimary ?? primary) === undefined) return false;
   return system === bookmark.system && timeline >= bookmark.timeline;
 }
 

@@ -1,0 +1,222 @@
+/** The store's record of who the primary is: who may write it, and what a new client makes of it. */
+
+import { describe, expect, test } from "vitest";
+import type { Holdfast } from "../../../src/holdfast.ts";
+import type { HoldfastOptions } from "../../../src/options/types.ts";
+import { decodeCluster, encodeCluster } from "../../../src/sharing/rules/codec.ts";
+import { toCluster } from "../../../src/sharing/rules/read-state.ts";
+import { emptyCluster } from "../../../src/sharing/rules/step.ts";
+import { StagedStore } from "../../support/stage/shared.ts";
+import { replicated } from "../topology/history.ts";
+import { Platform, rolesOf, writesOn } from "../topology/platform.ts";
+
+function fleet(count = 2) {
+  const p = new Platform();
+  const { servers, endpoints } = replicated(p, count);
+  const store = new StagedStore(p.clock);
+  const create = (options: Partial<HoldfastOptions> = {}) => p.create(endpoints(), { store, ...options });
+  async function writeOnce(timeoutMs?: number, options?: Partial<HoldfastOptions>) {
+    const db = create(options);
+    const outcome = await p.write(db, timeoutMs);
+    await p.clock.runUntil(db.close());
+    return outcome;
+  }
+  /** Each client writes twice a second. */
+  async function traffic(seconds: number, ...clients: Holdfast[]): Promise<void> {
+    for (let i = 0; i < 2 * seconds; i++) {
+      for (const db of clients) void db.query("insert into t values (1)").catch(String);
+      await p.clock.advance(500);
+    }
+  }
+  const record = () => store.cluster.endpoints.map(({ decision }) => decision?.reason);
+  const [a, b] = servers;
+  return { p, a, b, servers, endpoints, store, create, writeOnce, traffic, record };
+}
+
+/** `a` is silent, and a warm client has followed `b`. */
+async function afterFailover(count?: number) {
+  const f = fleet(count);
+  const warm = f.create();
+  await f.traffic(3, warm);
+  f.a.freeze();
+  await f.traffic(3, warm);
+  f.b.promote();
+  await f.traffic(20, warm);
+  return { ...f, warm };
+}
+
+describe("after a failover", () => {
+  test("a new client does not wait for the silent old primary", async () => {
+    const { writeOnce, record } = await afterFailover();
+    expect(record()).toEqual(["replaced", "promoted"]);
+    const { by, ms } = await writeOnce();
+    expect(by).toBe("b");
+    expect(ms).toBeLessThan(100);
+  });
+
+  test.each([0, 3 * 86_400_000])("nothing that the old primary does on its return counts, %i ms later", async (idleMs) => {
+    const { p, a, warm, create } = await afterFailover(3);
+    await p.clock.runUntil(warm.close());
+    await p.clock.advance(idleMs);
+    a.resume();
+    a.write(5_000);
+    const db = create({ readPreference: "secondaryPreferred" });
+    expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("b");
+    expect((await p.write(db)).by).toBe("b");
+    expect(rolesOf(db)).toEqual(["outdated", "primary", "outdated"]);
+  });
+
+  test.each(["freeze", "crash"] as const)("clients that make one call record it: %s", async (fault) => {
+    const { p, a, b, writeOnce } = fleet();
+    await writeOnce();
+    a[fault]();
+    await p.clock.advance(6_000);
+    b.promote();
+    for (let i = 0; i < 3; i++) expect((await writeOnce()).by).toBe("b");
+    a.resume();
+    a.write(300);
+    await p.clock.advance(60_000);
+    expect((await writeOnce()).by).toBe("b");
+  });
+
+  test("an operator can choose the old primary by name, but not by a failback", async () => {
+    const { p, a, warm, create, traffic, writeOnce } = await afterFailover();
+    a.resume();
+    await traffic(40, warm);
+    await expect(p.clock.runUntil(warm.failback())).rejects.toMatchObject({ code: "FAILOVER" });
+    const operator = create();
+    await p.clock.runUntil(operator.discover().then(() => operator.failover("b", "a")));
+    expect((await writeOnce()).by).toBe("a");
+    await traffic(12, warm);
+    expect([(await p.write(warm)).by, (await writeOnce()).by]).toEqual(["a", "a"]);
+  });
+
+  test("clients with short timeouts share the wait for an old primary that is left alone", async () => {
+    const { p, a, b, warm, writeOnce } = await afterFailover();
+    await p.clock.runUntil(warm.close());
+    b.crash();
+    a.resume();
+    const served = [];
+    for (let i = 0; i < 10; i++) served.push((await writeOnce(2_000)).by);
+    expect(served.slice(0, 4)).not.toContain("a");
+    expect(served.at(-1)).toBe("a");
+  });
+
+  test("an earlier release keeps the record when it writes the state", async () => {
+    const { store, record } = await afterFailover();
+    // It knows only the fields of an endpoint, and takes each record for one.
+    const rewritten = JSON.stringify(toCluster(JSON.parse(encodeCluster(store.cluster))));
+    const decisions = () => store.cluster.endpoints.map(({ decision }) => decision);
+    const before = decisions();
+    store.cluster = decodeCluster(rewritten) ?? emptyCluster("unreadable");
+    expect(record()).toEqual(["replaced", "promoted"]);
+    expect(decisions()).toEqual(before);
+  });
+});
+
+describe("an old or lost record", () => {
+  test("does not hide a later promotion", async () => {
+    const { p, a, b, writeOnce, record } = fleet();
+    await writeOnce();
+    expect(record()).toEqual(["found", undefined]);
+    await p.clock.advance(6_000);
+    a.stop();
+    b.promote();
+    b.write(1);
+    await p.clock.advance(6_000);
+    a.resume();
+    expect((await writeOnce()).by).toBe("b");
+    expect(record()).toEqual(["replaced", "promoted"]);
+  });
+
+  test.each(["lost", "set back"])("is restored by a warm client if the store is %s", async (how) => {
+    const { a, b, store, create, traffic, writeOnce } = fleet();
+    const warm = create();
+    await traffic(3, warm);
+    const backup = how === "lost" ? emptyCluster("anew") : store.cluster;
+    a.freeze();
+    b.promote();
+    await traffic(20, warm);
+    a.resume();
+    a.write(300);
+    await traffic(40, warm);
+    store.cluster = backup;
+    await traffic(12, warm);
+    expect((await writeOnce()).by).toBe("b");
+  });
+
+  test("is not replaced by a client that has slept through the failover", async () => {
+    const { p, a, b, create, traffic, record } = fleet();
+    const [warm, sleeper] = [create(), create({ probe: { intervalMs: 0 } })];
+    await traffic(1, warm, sleeper);
+    await traffic(900, warm);
+    a.freeze();
+    b.promote();
+    await traffic(20, warm);
+    a.resume();
+    a.write(300);
+    await traffic(15, warm);
+    expect((await p.write(sleeper)).by).toBe("b");
+    expect(record()).toEqual(["replaced", "promoted"]);
+  });
+
+  test("does not keep clients from a cluster that they now declare as the primary", async () => {
+    const { p, a, store } = fleet();
+    const nodes = { a: a.node, other: Object.assign(p.node("primary"), { system: "2" }) };
+    for (const ids of [["a"], ["other", "a"], ["a", "other"], ["other", "a"]] as const) {
+      const db = p.create(ids.map((id, i) => ({ id, connector: nodes[id], role: i ? "replica" : "primary" })), { store });
+      await p.clock.runUntil(db.discover());
+      expect((await p.write(db)).by).toBe(ids[0]);
+      await p.clock.runUntil(db.close());
+      await p.clock.advance(60_000);
+    }
+  });
+});
+
+describe("a replica that is promoted beside the primary", () => {
+  test("stays a copy, whatever is written there", async () => {
+    const { a, b, create, traffic, writeOnce, record } = fleet();
+    const warm = create();
+    await traffic(3, warm);
+    b.promote();
+    b.write(5_000);
+    await traffic(5, warm);
+    expect(record()).toEqual(["found", "copy"]);
+    a.crash();
+    a.resume();
+    await traffic(5, warm);
+    expect((await writeOnce()).by).toBe("a");
+    expect(writesOn(b.node)).toBe(0);
+  });
+
+  test.each([0, 3, 20])("is not made the primary by a client that has been cut off for %i s", async (seconds) => {
+    const { p, a, b, endpoints, create, traffic, writeOnce, record } = fleet();
+    const dead = p.node("primary");
+    dead.die();
+    const warm = create();
+    await traffic(25, warm);
+    const cutOff = create({ endpoints: endpoints().map((one) => one.connector === a.node ? { ...one, connector: dead } : one) });
+    await traffic(seconds, warm, cutOff);
+    b.promote();
+    for (let i = 0; i < 30; i++) {
+      await traffic(0.5, cutOff, warm);
+      expect(record()[0]).toBe("found");
+    }
+    const stray = writesOn(b.node);
+    await traffic(120, warm, cutOff);
+    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["a", "a"]);
+    expect(writesOn(b.node)).toBe(seconds < 20 ? stray : 0);
+  });
+});
+
+test("of two primaries in dispute, neither is called outdated", async () => {
+  const { p, a, b, create } = fleet();
+  b.promote();
+  a.write(300);
+  b.write(5);
+  for (const db of [create(), create()]) {
+    expect((await p.write(db)).by).toBe("UNAVAILABLE");
+    expect(rolesOf(db)).toEqual(["primary", "unknown"]);
+    await p.clock.runUntil(db.close());
+  }
+});
