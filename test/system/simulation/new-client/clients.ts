@@ -1,0 +1,60 @@
+/** A warm client, and new ones for one request each, as processes or as isolates of a Worker. */
+
+import { connect } from "../../../../adapters/postgres/connect.ts";
+import { Holdfast } from "../../../../src/holdfast.ts";
+import type { HoldfastOptions } from "../../../../src/options/types.ts";
+import type { Connector } from "../../../../src/ports/connector.ts";
+import type { Store } from "../../../../src/ports/store.ts";
+import { startStore } from "../invocations/stores.ts";
+import type { Invocation, World } from "../invocations/world.ts";
+import type { Cluster } from "./cluster.ts";
+import { listen } from "./connector.ts";
+import type { History } from "./history.ts";
+
+export type Trace = (who: string, what: unknown) => void;
+export type Handler<T> = (db: Holdfast, ctx: Invocation) => Promise<T>;
+/** All but `warm` are new for each request. */
+export type ClientKind = "warm" | "new" | "storeless" | "operator";
+
+export class Clients {
+  readonly warm: Holdfast;
+  readonly #world: World;
+  readonly #isProcess: boolean;
+  readonly #trace: Trace;
+  readonly #connectors: readonly (() => Connector)[];
+  readonly #store: () => Store | undefined;
+
+  /** The current invocation is the warm client's process. */
+  constructor(world: World, cluster: Cluster, { store, platform }: History, trace: Trace) {
+    this.#world = world;
+    this.#isProcess = platform === "processes";
+    this.#trace = trace;
+    this.#connectors = cluster.servers.map((server) => listen(world, cluster, server));
+    this.#store = startStore(
+      world,
+      store,
+      () => Holdfast.optionsOf(this.#create("coordinator")) as HoldfastOptions,
+    );
+    this.warm = this.#create("warm");
+  }
+
+  request<T>(kind: ClientKind, handler: Handler<T>): Promise<T> {
+    if (kind === "warm" && this.#isProcess) return handler(this.warm, this.#world.current);
+    return new Promise((resolve, reject) => {
+      this.#world.invoke(0, async (ctx) => {
+        const db = kind === "warm" ? this.warm : this.#create(kind);
+        await handler(db, ctx).then(resolve, reject);
+        if (this.#isProcess) await db.close();
+      });
+    });
+  }
+
+  #create(kind: ClientKind | "coordinator"): Holdfast {
+    const store = kind === "storeless" ? undefined : this.#store();
+    return connect(this.#connectors.map((create) => create()), {
+      ...(store && { store }),
+      readPreference: "secondaryPreferred",
+      observer: ({ at: _, ...event }) => this.#trace(kind, event),
+    });
+  }
+}
