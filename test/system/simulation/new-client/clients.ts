@@ -2,6 +2,7 @@
 
 import { connect } from "../../../../adapters/postgres/connect.ts";
 import { Holdfast } from "../../../../src/holdfast.ts";
+import type { HoldfastEvent } from "../../../../src/model/event.ts";
 import type { HoldfastOptions } from "../../../../src/options/types.ts";
 import type { Connector } from "../../../../src/ports/connector.ts";
 import type { Store } from "../../../../src/ports/store.ts";
@@ -49,12 +50,25 @@ export class Clients {
     });
   }
 
+  /** Leaves out the routine: endpoints added, connections, and health checks with the same result as the last. */
+  #observer(who: string): (event: HoldfastEvent) => void {
+    const lastResults = new Map<string, boolean>();
+    return (event) => {
+      if (event.type === "connection" || event.type === "endpoint") return;
+      if (event.type === "probe") {
+        if (lastResults.get(event.endpoint) === event.ok) return;
+        lastResults.set(event.endpoint, event.ok);
+      }
+      this.#trace(who, { ...event, at: undefined });
+    };
+  }
+
   #create(kind: ClientKind | "coordinator"): Holdfast {
     const store = kind === "storeless" ? undefined : this.#store();
     return connect(this.#connectors.map((create) => create()), {
       ...(store && { store }),
       readPreference: "secondaryPreferred",
-      observer: ({ at: _, ...event }) => this.#trace(kind, event),
+      observer: this.#observer(kind),
     });
   }
 }

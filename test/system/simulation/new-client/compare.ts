@@ -143,11 +143,13 @@ function* compareOutcomes(
   }
 }
 
-/** Replicas with the same data count as one server, and all errors as one result. */
+/** Replicas with the same data, or that have both stopped on one branch, count as one server, and all errors as one result. */
 function isSame(cluster: Cluster, warm: Outcome, fresh: Outcome): boolean {
   const [one, other] = [cluster.find(warm.result), cluster.find(fresh.result)];
   if (one === other) return true;
-  return one?.isPrimary === false && other?.isPrimary === false && one.data === other.data;
+  if (one?.isPrimary !== false || other?.isPrimary !== false) return false;
+  const areStopped = one.sender === undefined && other.sender === undefined;
+  return areStopped ? one.data.branch === other.data.branch : one.data === other.data;
 }
 
 function classify(cluster: Cluster, { result }: Outcome): string {

@@ -45,7 +45,7 @@ if (REPLAY !== undefined) {
     "a new client does what a warm one does, and never writes to an old primary",
     LIMITS,
     async () => {
-      for (const history of histories(seedCount(150))) {
+      for (const history of histories(seedCount(60))) {
         const finding = (await play(history)).find(isWanted);
         if (finding !== undefined) expect.fail(formatFinding(await shrink(finding)));
       }

@@ -92,12 +92,17 @@ async function* compare(
   yield* compareStatus(scene);
 }
 
+/** One writer and one reader, who each wait for their last call. */
 function startTraffic({ world, cluster, clients }: Scene): void {
   const { current } = world;
   world.every(1_000, 0, Infinity, () => cluster.heartbeat());
   for (const [turn, text] of [WRITE, READ].entries()) {
+    let isWaiting = false;
     world.every(TRAFFIC_INTERVAL_MS, turn * TRAFFIC_INTERVAL_MS / 2, Infinity, () => {
-      void world.within(current, () => clients.request("warm", statement(text)));
+      if (isWaiting) return;
+      isWaiting = true;
+      const call = world.within(current, () => clients.request("warm", statement(text)));
+      void call.then(() => isWaiting = false);
     });
   }
 }
