@@ -17,38 +17,41 @@ import { drawHistory, type History, parseHistory } from "./history.ts";
 import { type Finding, play } from "./play.ts";
 
 const { HOLDFAST_HISTORY: REPLAY, HOLDFAST_SURVEY: SURVEY, HOLDFAST_KIND: KIND } = process.env;
-const LIMITS = { timeout: 1_800_000 };
+
+/** Histories from later seeds that have shown a difference. */
+const FOUND = [
+  "88 redis workers 2: walReceiver db1, partition db1, autovacuum db1, promote db2, resume db1",
+];
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const isWanted = ({ kind }: Finding): boolean => new RegExp(KIND ?? "").test(kind);
 const histories = (length: number): History[] =>
   Array.from({ length }, (_, n) => drawHistory(SEED + n));
 
-if (REPLAY !== undefined) {
-  test("the replayed history shows no difference", async () => {
-    const findings = await play(parseHistory(REPLAY), print);
-    expect(findings.filter(isWanted).map(formatFinding).join("\n")).toBe("");
-  });
-} else if (SURVEY !== undefined) {
-  test("the survey shows no difference", LIMITS, async () => {
-    const findings: Finding[] = [];
-    for (const history of histories(Number(SURVEY))) findings.push(...await play(history));
-    const groups = byKind(findings.filter(isWanted));
-    for (const { shortest, seeds } of groups) {
-      print(formatFinding(KIND === undefined ? shortest : await shrink(shortest)));
-      print(`  ${seeds.length} of ${SURVEY} seeds: ${seeds.slice(0, 12).join(" ")}`);
-    }
-    expect(groups.length).toBe(0);
-  });
-} else {
-  test(
-    "a new client does what a warm one does, and never writes to an old primary",
-    LIMITS,
-    async () => {
-      for (const history of histories(seedCount(60))) {
-        const finding = (await play(history)).find(isWanted);
-        if (finding !== undefined) expect.fail(formatFinding(await shrink(finding)));
-      }
-    },
-  );
+/** Prints every kind of difference, and returns the kinds. */
+async function survey(count: number): Promise<string[]> {
+  const findings: Finding[] = [];
+  for (const history of histories(count)) findings.push(...await play(history));
+  const groups = byKind(findings.filter(isWanted));
+  for (const { shortest, seeds } of groups) {
+    print(formatFinding(KIND === undefined ? shortest : await shrink(shortest)));
+    print(`  ${seeds.length} of ${count} seeds: ${seeds.slice(0, 12).join(" ")}`);
+  }
+  return groups.map(({ shortest }) => shortest.kind);
 }
+
+async function differences(): Promise<string[]> {
+  if (SURVEY !== undefined) return await survey(Number(SURVEY));
+  if (REPLAY !== undefined) {
+    return (await play(parseHistory(REPLAY), print)).filter(isWanted).map(formatFinding);
+  }
+  for (const history of [...FOUND.map(parseHistory), ...histories(seedCount(60))]) {
+    const finding = (await play(history)).find(isWanted);
+    if (finding !== undefined) return [formatFinding(await shrink(finding))];
+  }
+  return [];
+}
+
+test("a new client does what a warm one does, and never writes to an old primary", async () => {
+  expect((await differences()).join("\n")).toBe("");
+}, 1_800_000);

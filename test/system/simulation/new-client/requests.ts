@@ -37,7 +37,7 @@ export function statement(text: string): Handler<Outcome> {
 export function visit(text: string, cookie = ""): Handler<Outcome> {
   return timed(async (db) => {
     let result = "";
-    const handle = sessionPerRequest(db, async (_: Request) => {
+    const handle: (request: Request) => Promise<Response> = sessionPerRequest(db, async () => {
       result = (await db.query(text)).servedBy;
       return new Response();
     }, { bookmark: "cookie" });
