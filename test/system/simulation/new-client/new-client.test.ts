@@ -21,6 +21,8 @@ const { HOLDFAST_HISTORY: REPLAY, HOLDFAST_SURVEY: SURVEY, HOLDFAST_KIND: KIND }
 /** Histories from later seeds that have shown a difference. */
 const FOUND = [
   "88 redis workers 2: walReceiver db1, partition db1, autovacuum db1, promote db2, resume db1",
+  "151 redis processes 3: crash db1, promote db3, resume db1, autovacuum db1",
+  "345 object workers 3: reject db1, promote db3, resume db1, choose db3",
 ];
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
