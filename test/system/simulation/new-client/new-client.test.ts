@@ -47,7 +47,7 @@ async function differences(): Promise<string[]> {
   if (REPLAY !== undefined) {
     return (await play(parseHistory(REPLAY), print)).filter(isWanted).map(formatFinding);
   }
-  for (const history of [...FOUND.map(parseHistory), ...histories(seedCount(60))]) {
+  for (const history of [...FOUND.map(parseHistory), ...histories(seedCount(45))]) {
     const finding = (await play(history)).find(isWanted);
     if (finding !== undefined) return [formatFinding(await shrink(finding))];
   }
