@@ -9,11 +9,6 @@ import { freshStatus, type Outcome, statement, statusOf, visit } from "./request
 import type { Server } from "./server.ts";
 
 const MAX_EXTRA_WAIT_MS = 1_000;
-/** A warm client may balance its reads among unequal replicas. So many reads look for the new client's choice. */
-const MAX_WARM_READS = 20;
-/** The warm client's status is compared once it has stayed the same for so long: an alert can end at any time. */
-const STEADY_MS = 12_000;
-const MAX_STEADY_WAITS = 5;
 
 export interface Difference {
   /** The same for all instances of one fault: it names no server and no time. */
@@ -58,6 +53,9 @@ export async function* compareWrites(
   }
 }
 
+/** A warm client may balance its reads among unequal replicas. So many reads look for the new client's choice. */
+const MAX_WARM_READS = 20;
+
 export async function* compareReads(
   scene: Scene,
   name: string,
@@ -100,6 +98,10 @@ export async function* compareStatus(scene: Scene): AsyncGenerator<Difference> {
     yield { kind: `status: ${kind}`, detail };
   }
 }
+
+/** The warm client's status is compared once it has stayed the same for so long: an alert can end at any time. */
+const STEADY_MS = 12_000;
+const MAX_STEADY_WAITS = 5;
 
 async function untilSteady({ world, clients: { warm } }: Scene): Promise<void> {
   for (let waits = 0; waits < MAX_STEADY_WAITS; waits++) {

@@ -17,11 +17,6 @@ import { roleOf } from "./reports.ts";
 import { failover, statement, visit } from "./requests.ts";
 import type { Server } from "./server.ts";
 
-const TRAFFIC_INTERVAL_MS = 2_000;
-const WARM_UP_MS = 15_300;
-const BRIEF_MS = 3_000;
-/** A health check's interval, and the 40 s after which a client follows the only primary at the latest. */
-const SETTLE_MS = 55_000;
 /** A history that takes longer has a call that hangs. */
 const MAX_STEP_MS = 600_000;
 
@@ -54,6 +49,11 @@ export async function play(history: History, log?: (line: string) => void): Prom
   }
   return await playing;
 }
+
+const WARM_UP_MS = 15_300;
+const BRIEF_MS = 3_000;
+/** A health check's interval, and the 40 s after which a client follows the only primary at the latest. */
+const SETTLE_MS = 55_000;
 
 async function playSteps(scene: Scene, history: History): Promise<Finding[]> {
   const { world, cluster, clients, trace } = scene;
@@ -91,6 +91,8 @@ async function* compare(
   yield* compareReads(scene, "read with a cookie", cookie);
   yield* compareStatus(scene);
 }
+
+const TRAFFIC_INTERVAL_MS = 2_000;
 
 /** One writer and one reader, who each wait for their last call. */
 function startTraffic({ world, cluster, clients }: Scene): void {
