@@ -52,6 +52,8 @@ export interface Decision<Reason = PrimaryReason | BarReason> extends History {
   readonly former?: History | undefined;
   /** Of a copy: where it forked. A server that is rebuilt and promoted again gets the same timeline. */
   readonly forkedAt?: number | undefined;
+  /** Of another cluster: it was barred by a client that lists it as a replica. */
+  readonly isListedAsReplica?: boolean;
 }
 
 /** Who the primary is. */

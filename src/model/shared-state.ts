@@ -38,6 +38,12 @@ export interface RoleClaim {
   readonly agoMs: number;
 }
 
+/** @internal The timeline that one run of a replica was found to follow, and cannot report to an ordinary role. */
+export interface FollowedTimeline {
+  readonly server: string;
+  readonly timeline: number;
+}
+
 /** A replica's lag when it was last measured. */
 export interface LagReport {
   readonly lagMs: number;
@@ -98,6 +104,8 @@ export interface EndpointReport {
   readonly checks?: boolean;
   /** The time since the endpoint was found not to follow the primary. */
   readonly outdatedAgoMs?: number;
+  /** @internal */
+  readonly follows?: FollowedTimeline;
   /** @internal A part of the report's `proposal`. */
   readonly decision?: SentDecision;
   /** @internal For how long it has been the only running primary, without having been followed. */
@@ -163,6 +171,8 @@ export interface EndpointSnapshot {
   readonly suspectForMs?: number;
   /** A process found that it does not follow the primary. A new client checks that before it reads there. */
   readonly outdated?: boolean;
+  /** @internal */
+  readonly follows?: FollowedTimeline;
   /** @internal It is the primary, or is barred. `number` rises with each decision. */
   readonly decision?: SentDecision & { readonly number: number };
   /** @internal Of the primary: the time since a process last had an answer. */

@@ -19,6 +19,7 @@ import { answeredAt } from "../topology/split-brain.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { proposedDecisions } from "./decisions.ts";
 import { withAge } from "./rules/snapshot.ts";
+import type { Member } from "../model/topology.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isProber } from "./monitor-lease.ts";
 
@@ -83,6 +84,7 @@ function endpointReportOf(
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
+    ...followedBy(member, decidedAt),
     ...(isBarred(role) && member.said &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...(knowsRole && {
@@ -92,6 +94,19 @@ function endpointReportOf(
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
   };
+}
+
+/** The timeline that positions have shown (`topology/rules/lineage.ts`), unless they may be of another server at the address. */
+function followedBy(
+  { role, said, trend, timeline = 0 }: Member,
+  decidedAt: number,
+): Pick<EndpointReport, "follows"> {
+  const { server, timeline: told, replayedTimeline = Infinity } = said?.report ?? {};
+  if (role !== "replica" || server === undefined || (told ?? replayedTimeline) >= timeline) {
+    return {};
+  }
+  const isOneServer = trend?.isBalanced === false && (trend.restartedAt ?? -Infinity) < decidedAt;
+  return isOneServer ? { follows: { server, timeline } } : {};
 }
 
 function findingOf(endpoint: SharingEndpoint, now: number): Pick<EndpointReport, "saw" | "agoMs"> {

@@ -26,11 +26,13 @@ export function applyDecisions(
   const record = recordIn(client.topology, decides(client) ? cached.endpoints : []);
   const isNew = record.number > sharedState.decisionNumber;
   if (isNew) sharedState.decisionNumber = record.number;
-  const taken = isNew
-    ? takeOver(client.topology, record, client.settings.recovery)
-    : client.topology;
-  const seenByOthers = sightingsIn(taken, record, client.settings.sharing.rules.evidenceMs);
-  const topology = isAlike(seenByOthers, taken.seenByOthers) ? taken : { ...taken, seenByOthers };
+  const { topology: before, settings } = client;
+  const seenByOthers = sightingsIn(before, record, settings.sharing.rules.evidenceMs);
+  const seen = isAlike(seenByOthers, before.seenByOthers) ? before : { ...before, seenByOthers };
+  // A client that alone was cut off from the primary goes back to it.
+  const isRefuted = seenByOthers?.primaryUntil !== undefined &&
+    before.decision?.id !== record.primary?.id;
+  const topology = isNew || isRefuted ? takeOver(seen, record, settings.recovery) : seen;
   updateTopology(client, { type: "recorded", topology });
   return record;
 }
@@ -42,11 +44,11 @@ function decides(client: SharingClient): boolean {
 
 function sightingsIn(
   topology: Topology,
-  { entries }: DecisionRecord,
+  { entries, primary }: DecisionRecord,
   validMs: number,
 ): Topology["seenByOthers"] {
   const { id = "", answeredAt = -Infinity, suspectSince, held } =
-    entries.find((one) => one.id === topology.decision?.id) ?? {};
+    entries.find((one) => one.id === primary?.id) ?? {};
   const lostAt = findMember(topology, id)?.absence?.since ?? Infinity;
   if (answeredAt > lostAt + RECENT_MS && suspectSince === undefined && held !== true) {
     return { primaryUntil: answeredAt + validMs };
@@ -85,10 +87,11 @@ export function proposedDecisions(
 }
 
 /** The member's bar, as of its last report. */
-function currentBar({ role, bar, system, said }: Member): Decision | undefined {
+function currentBar({ role, bar, system, said, endpoint }: Member): Decision | undefined {
   const at = Math.max(bar?.at ?? -Infinity, said?.at ?? -Infinity);
   if (role === "foreign" && said !== undefined) {
-    return { reason: "foreign", system, generation: 0, at };
+    const isListedAsReplica = endpoint.role === "replica";
+    return { reason: "foreign", system, generation: 0, at, isListedAsReplica };
   }
   return bar && (role === "foreign") === (bar.reason === "foreign") ? { ...bar, at } : undefined;
 }
@@ -98,7 +101,7 @@ function lacksBar({ bars, entries }: DecisionRecord, id: string, own: Decision):
   const recorded = bars.get(id);
   if (recorded === undefined) return true;
   const isSame = recorded.reason === own.reason &&
-    (own.reason === "foreign" || isSameHistory(recorded, own));
+    (own.reason === "foreign" ? recorded.system === own.system : isSameHistory(recorded, own));
   return !isSame && own.at > recorded.at;
 }
 

@@ -50,6 +50,12 @@ export function applyRoles(
   });
   const primaries = latestPrimaries(words);
   for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
+  // A promotion may not be recorded yet, and earlier releases record none.
+  const { decision } = client.topology;
+  const isUndecided = decision === undefined ||
+    words.some(({ id, role }) =>
+      primaries.includes(id) && (role?.generation ?? 0) > decision.generation
+    );
   for (const { id, role } of words) {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || role === undefined) continue;
@@ -57,7 +63,7 @@ export function applyRoles(
     // If others know of two primaries, the first call asks every endpoint: one of them may be a
     // restored backup.
     const isDisputed = role.role === "primary" && primaries.length > 1;
-    if (role.role === "replica" || client.topology.decision === undefined) {
+    if (role.role === "replica" || isUndecided) {
       updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
     }
     checkClaim(client, endpoint, role);
@@ -96,11 +102,12 @@ function noteOutdated(
 /** What others found confirms a primary, or puts it in doubt, by its age (`topology/rules/confirmation.ts`). */
 function noteStoredRole(
   { endpoints }: SharingClient,
-  { id, role, phase, openedAt }: CachedEndpoint,
+  { id, role, phase, openedAt, follows }: CachedEndpoint,
   primaries: readonly string[],
 ): void {
   const endpoint = endpoints.get(id);
   if (endpoint === undefined) return;
+  endpoint.follows = follows;
   const { roleCheck, member: { said } } = endpoint;
   roleCheck.storedAt = Math.max(
     role?.role === "replica" ? role.at : -Infinity,

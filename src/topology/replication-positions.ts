@@ -121,9 +121,9 @@ export function recordPosition(
   }
   const known = positions.get(told.server);
   const isSame = known?.system === told.system;
-  const place = isSame && known.timeline > told.timeline
-    ? { ...told, timeline: known.timeline }
-    : told;
+  const stored = endpoint.follows?.server === told.server ? endpoint.follows.timeline : 0;
+  const timeline = Math.max(stored, isSame ? known.timeline : 0);
+  const place = timeline > told.timeline ? { ...told, timeline } : told;
   if (isSame && known.timeline === place.timeline && known.position > place.position) return place;
   if (known === undefined && positions.size === MAX_SERVERS) {
     const [oldest = ""] = positions.keys();

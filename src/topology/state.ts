@@ -8,6 +8,7 @@ import type { ObservabilityOperation } from "../observability/state.ts";
 import type { Bookmark, ReplicationPosition } from "../model/replication-position.ts";
 import type { OutcomeKind } from "../model/outcome.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
+import type { FollowedTimeline } from "../model/shared-state.ts";
 import type { Member } from "../model/topology.ts";
 import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/state.ts";
 import type { PositionHistory } from "../time/position-history.ts";
@@ -63,6 +64,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
    * The positions of its servers, by the name that each reports: one address may lead to several.
    */
   readonly positions: Map<string, ReplicationPosition>;
+  /** What the store knows of its timeline as a replica. */
+  follows?: FollowedTimeline | undefined;
   /** The role in which it was asked for its position and reported none. */
   reportsNoPosition?: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */

@@ -1,7 +1,7 @@
 /**
  * Decisions in the stored state. Like the servers (`identity/server-codec.ts`), each is stored as the id of an endpoint,
  * which an earlier release keeps when it writes:
- * `@decided <key's hash> <reason> <number> <time> <system>/<timeline>`, and then the former history or the fork, if any.
+ * `@decided <key's hash> <reason> <number> <time> <system>/<timeline>`, and then perhaps the former history, the fork or `replica`.
  *
  * @module
  */
@@ -11,7 +11,8 @@ import { digest } from "./identity/server-name.ts";
 import { toDecisionReason } from "./read-wire.ts";
 import type { SharedEndpoint } from "./state.ts";
 
-const DECISION = /^@decided (\w+) (\w+) (\d+) (-?\d+) ([\w-]*\/\d+)(?: ([\w-]*\/\d+)| (\d+))?$/;
+const DECISION =
+  /^@decided (\w+) (\w+) (\d+) (-?\d+) ([\w-]*\/\d+)(?: ([\w-]*\/\d+)| (\d+)| (replica))?$/;
 
 export function isDecisionId(id: string): boolean {
   return DECISION.test(id);
@@ -20,8 +21,9 @@ export function isDecisionId(id: string): boolean {
 export function decisionIds(endpoints: readonly SharedEndpoint[]): readonly string[] {
   return endpoints.flatMap(({ id, decision }) => {
     if (decision === undefined) return [];
-    const { reason, number, at, former, forkedAt = "" } = decision;
-    const detail = former === undefined ? forkedAt : textOf(former);
+    const { reason, number, at, former, forkedAt = "", isListedAsReplica } = decision;
+    const ofBar = isListedAsReplica === true ? "replica" : forkedAt;
+    const detail = former === undefined ? ofBar : textOf(former);
     return `@decided ${digest(id)} ${reason} ${number} ${at} ${textOf(decision)} ${detail}`
       .trimEnd();
   });
@@ -34,7 +36,7 @@ export function withDecisions(
 ): readonly SharedEndpoint[] {
   const rows = new Map(ids.map((id) => DECISION.exec(id)).map((row) => [row?.[1], row]));
   return endpoints.map((endpoint) => {
-    const [word, number, at, history = "", former, forkedAt] =
+    const [word, number, at, history = "", former, forkedAt, listedAs] =
       rows.get(digest(endpoint.id))?.slice(2) ?? [];
     const reason = toDecisionReason(word);
     if (reason === undefined) return endpoint;
@@ -45,6 +47,7 @@ export function withDecisions(
       at: Number(at),
       ...(former !== undefined && { former: historyIn(former) }),
       ...(forkedAt !== undefined && { forkedAt: Number(forkedAt) }),
+      ...(listedAs !== undefined && { isListedAsReplica: true }),
     };
     return { ...endpoint, decision };
   });

@@ -66,6 +66,9 @@ function ingestFinding(
     endpoint = { ...endpoint, users: addReport(endpoint.users, inUseMs, now) };
   }
   if (role) endpoint = withRole(endpoint, role, now);
+  if (word.follows && endpoint.role !== before.role) {
+    endpoint = { ...endpoint, follows: word.follows };
+  }
   if (lag && now - lag.agoMs > (endpoint.lag?.at ?? -Infinity)) {
     endpoint = { ...endpoint, lag: { lagMs: lag.lagMs, at: now - lag.agoMs } };
   }

@@ -11,6 +11,8 @@ import type { Assigned, SharedEndpoint } from "./state.ts";
 /** The longest time between two syncs, whatever the store says (our choice: ten minutes). */
 const MAX_SYNC_MS = 600_000;
 
+const MAX_COPY_AGE_MS = 60_000;
+
 /** What the store says of one endpoint. Instants are readings of this process's clock. */
 export interface CachedEndpoint {
   readonly id: string;
@@ -20,6 +22,7 @@ export interface CachedEndpoint {
   readonly accused: boolean;
   readonly outdated?: boolean | undefined;
   readonly decision?: SharedEndpoint["decision"];
+  readonly follows?: SharedEndpoint["follows"];
   readonly answeredAt?: number | undefined;
   readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */
@@ -60,14 +63,15 @@ export interface CachedSnapshot {
 
 /**
  * Takes in a snapshot. If it is older than the present one, the present one is returned: answers
- * overtake each other, and a copy in Workers KV is up to a minute old.
+ * overtake each other, and a copy in Workers KV is up to a minute old. A store that stays older was restored from a backup.
  */
 export function merge(
   held: CachedSnapshot | undefined,
   snapshot: Snapshot,
   now: number,
 ): CachedSnapshot {
-  if (held?.origin === snapshot.origin && snapshot.version < held.version) return held;
+  const isOlder = held?.origin === snapshot.origin && snapshot.version < held.version;
+  if (isOlder && now - held.takenAt <= MAX_COPY_AGE_MS) return held;
   const { assignment } = snapshot;
   return {
     ...snapshot,

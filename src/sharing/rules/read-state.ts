@@ -18,7 +18,7 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
+import { FOLLOWED, readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -101,6 +101,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
     failure: readFailure,
   },
   outdatedAt: readNumber,
+  follows: FOLLOWED,
   aloneSince: readNumber,
   users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.

@@ -11,6 +11,7 @@ import {
   type Command,
   type EndpointReport,
   type EndpointSnapshot,
+  type FollowedTimeline,
   type LagReport,
   type Report,
   type RoleClaim,
@@ -102,6 +103,12 @@ const DECISION: Schema<SentDecision> = {
   agoMs: [readAmount, 0],
   former: HISTORY,
   forkedAt: readCount,
+  isListedAsReplica: readFlag,
+};
+
+export const FOLLOWED: Schema<FollowedTimeline> = {
+  server: [matching(/^[\w. -]{1,32}$/), REQUIRED],
+  timeline: [readCount, REQUIRED],
 };
 
 const ROLE: Schema<RoleClaim> = {
@@ -122,6 +129,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   failure: readFailure,
   checks: readFlag,
   outdatedAgoMs: readMs,
+  follows: FOLLOWED,
   decision: DECISION,
   aloneForMs: readMs,
   role: ROLE,
@@ -163,6 +171,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   accused: readFlag,
   suspectForMs: readMs,
   outdated: readFlag,
+  follows: FOLLOWED,
   decision: { ...DECISION, number: [readCount, REQUIRED] },
   answeredAgoMs: readMs,
   aloneForMs: readMs,

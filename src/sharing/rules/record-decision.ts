@@ -45,7 +45,7 @@ export function recordDecisions(cluster: Cluster, report: Report, terms: Terms):
     if (subject === undefined) return one;
     const { decision: recorded, aloneSince: _, ...rest } = one;
     const decision = accepted === undefined ? recorded : accepted.get(one.id);
-    const aloneSince = aloneSinceOf(subject, subjects, terms.now);
+    const aloneSince = accepted ? undefined : aloneSinceOf(subject, subjects, terms.now);
     return {
       ...rest,
       ...(decision && !hasRejoined(one, decision) && { decision }),
@@ -93,7 +93,8 @@ function acceptedDecisions(
     const { decision } = one.stored;
     if (one !== primary) {
       if (unheard.includes(one)) return one.proposed ?? barOfFormer(one.stored, next);
-      return one.proposed ?? (isBar(decision) ? decision : undefined);
+      const isOwnCluster = decision?.reason === "foreign" && decision.system === next.system;
+      return one.proposed ?? (isBar(decision) && !isOwnCluster ? decision : undefined);
     }
     const isKept = decision === last && isSameHistory(next, last) && next.reason !== "commanded";
     return isKept ? last : { ...next, former: formerHistory(last, next) ?? next.former };
@@ -149,7 +150,7 @@ function aloneSinceOf(
   const since = stored.aloneSince ?? now - (told.aloneForMs ?? NaN);
   if (Number.isNaN(since) || stored.suspicion !== undefined) return undefined;
   const isLed = subjects.some(({ stored: { role } }) =>
-    role?.role === "primary" && role.at > since
+    role?.role === "primary" && role.at >= since
   );
   return isLed ? undefined : since;
 }

@@ -66,7 +66,7 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
-  const { decision, answeredAt, aloneSince } = endpoint;
+  const { decision, answeredAt, aloneSince, follows } = endpoint;
   const running = trialOf(circuit, now);
   const trial = running ?? suspicion?.trial;
   const changes = changesOf(cluster, id).map(({ change, because, at }) =>
@@ -85,6 +85,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
+    ...(follows && { follows }),
     ...(decision && { decision: withAge(decision, now) }),
     ...(isForPrimary(decision) && answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
     ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),

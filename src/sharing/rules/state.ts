@@ -11,7 +11,12 @@
 
 import type { Decision } from "../../model/decision.ts";
 import type { Role } from "../../model/endpoint.ts";
-import type { KnownServer, SentAlert, StateChange } from "../../model/shared-state.ts";
+import type {
+  FollowedTimeline,
+  KnownServer,
+  SentAlert,
+  StateChange,
+} from "../../model/shared-state.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;
@@ -125,6 +130,7 @@ export interface SharedEndpoint {
   readonly suspicion?: Suspicion;
   /** When it was found not to follow the primary, unless it has had a role since. */
   readonly outdatedAt?: number;
+  readonly follows?: FollowedTimeline;
   /** It is the primary, or is barred (`record-decision.ts`). */
   readonly decision?: Decision & { readonly number: number };
   /** Since when it has been the only running primary, without having been followed. */

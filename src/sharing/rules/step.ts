@@ -160,6 +160,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||
+      one.follows?.timeline !== was.follows?.timeline ||
       one.decision !== was.decision || one.aloneSince !== was.aloneSince ||
       (one.outdatedAt === undefined) !== (was.outdatedAt === undefined) ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;

@@ -74,7 +74,7 @@ export function takeOver(
   if (meansOtherCluster(topology, record, primary)) return topology;
   if (lastPrimary === undefined) {
     const barred = withBars(topology, record);
-    return isOvertaken(record, primary) || contradicts(target, primary)
+    return isWithoutSuccessor(record, primary) || contradicts(target, primary)
       ? barred
       : withPrimary(barred, primary);
   }
@@ -95,7 +95,7 @@ export function isSamePrimary(
   return one === other || (!other?.absence && isSameServer(one?.said?.report, other?.said?.report));
 }
 
-/** The declared primary says which cluster is meant, unless clients have left that one. */
+/** The declared primary says which cluster is meant, unless clients with the same list have left that one. */
 function meansOtherCluster(
   { members }: Topology,
   { bars, entries }: DecisionRecord,
@@ -104,21 +104,17 @@ function meansOtherCluster(
   const id = members.find(({ endpoint }) => endpoint.role === "primary")?.endpoint.id;
   if (id === undefined || id === primary.id) return false;
   const bar = bars.get(id);
-  if (bar !== undefined) return bar.reason === "foreign" && bar.system !== primary.former?.system;
+  if (bar !== undefined) return bar.isListedAsReplica === true;
   // Nothing is known of an address that has just been added.
   const { role, outdated, suspectSince, phase = "closed" } = entries.find((one) => one.id === id) ??
     {};
   return (role ?? outdated ?? suspectSince) === undefined && phase === "closed";
 }
 
-/** Whether roles have been reported since that no decision covers yet: earlier releases record none. */
-function isOvertaken({ bars, entries }: DecisionRecord, primary: PrimaryDecision): boolean {
-  return entries.some(({ id, role }) => {
-    if (role === undefined || role.at <= primary.at) return false;
-    if (id === primary.id) return role.role === "replica" && bars.size === 0;
-    const newest = Math.max(primary.generation, bars.get(id)?.generation ?? 0);
-    return role.role === "primary" && (role.generation ?? 0) > newest;
-  });
+/** Whether the primary has become a replica, and nothing else is recorded. The clients may list no primary any more. */
+function isWithoutSuccessor({ bars, entries }: DecisionRecord, primary: PrimaryDecision): boolean {
+  const role = entries.find(({ id }) => id === primary.id)?.role;
+  return bars.size === 0 && role?.role === "replica" && role.at > primary.at;
 }
 
 function contradicts({ said }: Member, primary: PrimaryDecision): boolean {
@@ -142,7 +138,9 @@ function outranks(
   const present = findMember(topology, own.id);
   const bar = bars.get(own.id);
   if (present !== undefined && barOf(present, bar) !== undefined) {
-    return isLater || bar?.reason === "copy" || own.reason !== "alone" && own.reason !== "cutover";
+    // This client may have left the recorded primary for what has happened to it since.
+    const hasLeft = !isLater && (own.reason === "alone" || own.reason === "cutover");
+    return !hasLeft || topology.seenByOthers?.primaryUntil !== undefined;
   }
   if (!isLater || (hasLost(target) && isSameHistory(primary, target.bar))) return false;
   const isGone = present?.role !== "primary" || present.absence !== undefined;
@@ -163,13 +161,13 @@ function withBars(topology: Topology, { bars, primary }: DecisionRecord): Topolo
     if (bar === undefined) return m;
     // The primary keeps its role until another server has it.
     if (m.role === "primary" || topology.decision === undefined) return { ...m, bar };
-    return asBarred(m, bar);
+    return asBarred(m, bar, topology.decision);
   });
 }
 
-function asBarred(member: Member, bar: Decision<BarReason>): Member {
-  if (bar.reason === "foreign") return { ...member, bar, role: "foreign", system: bar.system };
-  return { ...member, bar, role: "outdated" };
+function asBarred(member: Member, bar: Decision<BarReason>, primary: PrimaryDecision): Member {
+  const role = isForeign(primary, bar) ? "foreign" : "outdated";
+  return { ...member, bar, role, system: bar.system ?? member.system };
 }
 
 /** What a server reported before the decision must not undo it. */
@@ -194,9 +192,7 @@ function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
       };
     }
     const m = isStale && before.claim && !before.absence ? { ...before, ...NO_REPORT } : before;
-    if (m.bar !== undefined && (m.bar.reason === "foreign") === isForeign(primary, m.bar)) {
-      return asBarred(m, m.bar);
-    }
+    if (m.bar !== undefined) return asBarred(m, m.bar, primary);
     if (isForeign(primary, m)) return { ...m, role: "foreign" };
     if (m.role === "primary" && areRivals(m, target)) {
       return { ...m, role: m.confirmedAt === undefined ? "unknown" : "outdated" };

@@ -46,10 +46,10 @@ export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: nu
 
 /** Notes a new primary once it has reported, and bars the last one if that does not answer. */
 export function withDecision(topology: Topology, now: number): Topology {
-  const { decision: last, lastPrimary, system, epoch } = topology;
+  const { decision: last, lastPrimary, epoch } = topology;
   const primary = findMember(topology, lastPrimary?.id ?? "");
   if (primary?.role !== "primary" || primary.claim?.generation !== epoch) return topology;
-  const next = { id: primary.endpoint.id, system, generation: epoch };
+  const next = { id: primary.endpoint.id, system: primary.system, generation: epoch };
   const reason = reasonFor(topology, primary, next);
   if (next.id === last?.id && isSameHistory(next, last) && reason !== "commanded") return topology;
   const decision = { ...next, reason, at: now, former: formerHistory(last, next) };

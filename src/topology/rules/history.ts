@@ -63,7 +63,7 @@ export function adoptHistory(
     if (isForeign({ system }, m)) return m.role === "foreign" ? m : { ...m, role: "foreign" };
     if (m.role === "foreign") {
       const isRival = told?.role === "primary" && !isSameServer(told, report);
-      return { ...m, role: isRival ? "outdated" : "replica" };
+      return { ...m, role: isRival ? "outdated" : "replica", bar: undefined };
     }
     if (m.role !== "replica") return m;
     // It has rows that the primary lacks, and cannot follow it.

@@ -78,7 +78,7 @@ export function followSolePrimary(
   if (!hasWaited(topology, best, waitMs) || isPrimaryStreaming(topology, best, now)) {
     return topology;
   }
-  const standIn = best.role === "foreign"
+  const standIn = rankOf(topology, best) === OTHER_SYSTEM
     ? { id: best.endpoint.id, since: now, formerSystem }
     : undefined;
   return adoptHistory(topology, best, standIn);
@@ -116,7 +116,7 @@ function isPromoted({ claim, bar }: Member, after = -Infinity): boolean {
 /** How long it must have been the only living primary. */
 function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
   const { lastPrimary, decision } = topology;
-  if (isSameServer(lastPrimary?.report, reportOf(member))) {
+  if (isSameServer(lastPrimary?.report, reportOf(member)) && !member.bar) {
     return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
   }
   // A restart of the process ends a refusal, whatever its store has recorded.
@@ -194,7 +194,7 @@ function isBack(
   leader: Member,
   now: number,
 ): boolean {
-  if (member.said?.at !== now) return false;
+  if (member.said?.at !== now || leader.said === undefined) return false;
   if (standIn?.id !== leader.endpoint.id || standIn.formerSystem !== member.system) {
     return false;
   }

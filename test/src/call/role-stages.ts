@@ -29,5 +29,8 @@ export async function withReplacedPrimary(options: Partial<HoldfastOptions> = {}
   await s.clock.runUntil(earlier.discover());
   await s.clock.runUntil(earlier.query("select 0"));
   await s.clock.runUntil(earlier.close());
+  // As an earlier release leaves the store: with roles, and without a decision.
+  const endpoints = s.store.cluster.endpoints.map(({ decision: _, ...endpoint }) => endpoint);
+  s.store.cluster = { ...s.store.cluster, endpoints };
   return { ...s, db: s.isolate(options) };
 }
