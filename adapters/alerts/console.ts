@@ -21,7 +21,7 @@ export interface ConsoleOptions {
  * The line for a resolved alert begins with `RESOLVED:`.
  */
 export function toConsole(options: ConsoleOptions = {}): AlertSink {
-  return (alert) => {
+  const sink: AlertSink = (alert) => {
     const logger = options.console ?? console;
     switch (alert.phase) {
       case "firing":
@@ -32,6 +32,10 @@ export function toConsole(options: ConsoleOptions = {}): AlertSink {
         return alert.phase satisfies never;
     }
   };
+  const isGlobal = (options.console ?? console) === console;
+  return Object.assign(sink, {
+    sinkId: isGlobal ? "console" : `logger ${String(options.console?.error)}`,
+  });
 }
 
 function formatAlert(prefix: string, { says, rule, value, threshold }: Alert): string {

@@ -8,6 +8,7 @@ import type { Alert, AlertSink } from "../../src/ports/observer.ts";
 import { attempt, type WebhookRequest, type WebhookRuntime } from "./attempt.ts";
 import { signatures, type SignedContent } from "./signature.ts";
 import { readWebhook, type WebhookOptions, type WebhookSettings } from "./webhook-options.ts";
+import { shortDigest } from "../../src/sharing/rules/identity/sink-name.ts";
 import { backoffMs } from "../../src/time/backoff.ts";
 import { pause, PLATFORM_CLOCK } from "../wire/wait.ts";
 
@@ -64,7 +65,8 @@ export function webhookWithRuntime(
   options: WebhookOptions,
 ): AlertSink {
   const settings = readWebhook(url, options);
-  return (alert, signal) => deliver(runtime, settings, alert, signal);
+  const sink: AlertSink = (alert, signal) => deliver(runtime, settings, alert, signal);
+  return Object.assign(sink, { sinkId: `webhook ${shortDigest(new URL(url).href)}` });
 }
 
 const DEFAULT_RUNTIME: WebhookRuntime = {

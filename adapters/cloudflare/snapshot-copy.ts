@@ -57,12 +57,13 @@ export class SnapshotCopier {
 /** What a new isolate's routing depends on. A trial that fails changes none of it. */
 function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string {
   const states = endpoints.map((
-    { id, circuit, heldSince, suspicion, role, removed, outdatedAt },
+    { id, circuit, heldSince, suspicion, role, removed, outdatedAt, lag },
   ) => [
     id,
     circuit.phase,
     circuit.round,
     heldSince,
+    lag?.stoppedForMs === undefined,
     suspicion?.since,
     role?.role,
     role?.generation,

@@ -1,5 +1,5 @@
 /**
- * Where an alert goes: to this client's listeners, and to the sinks of one of the clients that share a store.
+ * Where an alert goes: to this client's listeners, and to each sink from one of the clients that share a store.
  *
  * @module
  */
@@ -8,25 +8,18 @@ import { AlertDelivery } from "../observability/alert-delivery.ts";
 import type { SharedAlert } from "../observability/alert-state.ts";
 import type { AlertMetricName } from "../observability/rules/alert-metrics.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
+import { claimDelivery, claimFinding, claimIfDue } from "../sharing/alert-claims.ts";
+import { sinkNames } from "../sharing/rules/identity/sink-name.ts";
 import {
-  claimDelivery,
   countsAsPrimary,
   outageAlerts,
   RECOVERY_MS,
+  sharedFiring,
 } from "../sharing/shared-alerts.ts";
 import type { SharedState } from "../sharing/state.ts";
+import { OF_ONE_PROCESS } from "./alert-readings.ts";
+import { claimDatedAlerts } from "./alert-record.ts";
 import type { ClientState } from "./client-state.ts";
-
-/** These metrics are about no server, so each process sends its own alerts. */
-const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
-  "totalConnections",
-  "waitingCallers",
-  "runningCalls",
-  "retryBudget",
-];
-
-/** A claim that the store still lacks after this time was lost: Workers KV shows a write within a minute. */
-const CLAIM_AGAIN_MS = 60_000;
 
 /** Emits a change that this process has found, and sends it unless another process does. */
 export function raise(
@@ -34,7 +27,7 @@ export function raise(
   change: AlertChange,
   of: AlertMetricName | undefined,
 ): void {
-  const { claims, inhibited } = client.alerting;
+  const { claims, inhibited, sinks } = client.alerting;
   const name = nameOf(change);
   emit(client, change);
   if (claims === undefined || OF_ONE_PROCESS.includes(of)) return deliver(client, change);
@@ -42,7 +35,7 @@ export function raise(
   if (change.phase === "resolved") {
     if (inhibited.delete(name) || isRecorded) return;
   } else if (isRecorded || isLeftToStore(client, change)) return void inhibited.add(name);
-  claims.take({ change, after: undefined });
+  claimFinding(client, change, sinks);
 }
 
 /**
@@ -70,29 +63,21 @@ function isLeftToStore(client: ClientState, { rule, endpoint }: AlertChange): bo
   });
 }
 
-/** The alerts that fire by the store's record. */
-export function sharedFiring(client: ClientState): readonly AlertChange[] {
-  return outageAlerts(client).map(({ change }) => change).filter(({ phase }) => phase === "firing");
-}
-
-/** A client without a sink claims nothing, so that the alert is left to one that can send it. */
+/** Has this client's alerts claimed in the store, and those that follow from each snapshot. */
 export function shareAlerts(client: ClientState, sharedState: SharedState): void {
-  const claims = client.alerting.claims = new AlertDelivery<SharedAlert>(async (alert) => {
+  const { alerting, settings, runtime } = client;
+  const names = sinkNames(settings.alerts.deliver);
+  alerting.sinks = alerting.deliveries.map((delivery, i) => ({ name: names[i] ?? "", delivery }));
+  alerting.claims = new AlertDelivery<SharedAlert>(async (alert) => {
     const change = await claimDelivery(client, sharedState, alert);
-    if (change === undefined) return;
+    const { delivery } = alert.recipient;
+    if (change === undefined || delivery === undefined) return;
     if (alert.after !== undefined) emit(client, change);
-    deliver(client, change);
-  }, client.runtime.clock);
-  // Snapshots that were made before the claim, or that lack it after a failure, must not repeat it.
-  const claimed = new Map<string, { readonly after: number; readonly at: number }>();
+    delivery.take(change);
+  }, runtime.clock);
   client.afterSnapshot = () => {
-    const at = client.runtime.clock.now();
-    for (const { change, after } of outageAlerts(client)) {
-      const last = claimed.get(nameOf(change));
-      if (after === undefined || (last?.after === after && at - last.at < CLAIM_AGAIN_MS)) continue;
-      claimed.set(nameOf(change), { after, at });
-      claims.take({ change, after });
-    }
+    for (const alert of outageAlerts(client)) claimIfDue(client, alert, alerting.sinks);
+    claimDatedAlerts(client);
   };
 }
 

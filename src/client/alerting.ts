@@ -4,38 +4,21 @@
  * @module
  */
 
-import { failureOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
-import { allDelivered } from "../observability/alert-state.ts";
-import {
-  type AlertMetricName,
-  type AlertMetrics,
-  alertMetricsOf,
-} from "../observability/rules/alert-metrics.ts";
-import {
-  type AlertChange,
-  namesServers,
-  QUIET,
-  stepAlerts,
-} from "../observability/rules/alerts.ts";
-import { countsAsReplica } from "../sharing/shared-alerts.ts";
-import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
+import { allDelivered, ownFiring } from "../observability/alert-state.ts";
+import type { AlertMetrics } from "../observability/rules/alert-metrics.ts";
+import { QUIET, stepAlerts } from "../observability/rules/alerts.ts";
+import { detailsOf, isDownReplica, readMetrics } from "./alert-readings.ts";
+import { recordAlerts } from "./alert-record.ts";
 import { raise, shareAlerts } from "./alert-routing.ts";
-import type { ClientState, EndpointState } from "./client-state.ts";
+import type { ClientState } from "./client-state.ts";
 import { readStats } from "./statistics.ts";
-import type { Stats } from "./stats-types.ts";
-import { statusOf } from "../health/server-status.ts";
-
-/**
- * How long a change of history is alarming (our choice): several checks of a scheduler that runs
- * once a minute.
- */
-const HISTORY_ALERT_MS = 300_000;
 
 /** Starts the timer, if the runtime allows work between requests. */
 export function startAlerting(client: ClientState): void {
-  const { sharedState, alerting } = client;
-  if (sharedState !== undefined && alerting.deliveries.length > 0) shareAlerts(client, sharedState);
-  if (client.runtime.background && client.settings.alerts.rules.length > 0) schedule(client);
+  const { sharedState, settings, runtime } = client;
+  if (settings.alerts.rules.length === 0) return;
+  if (sharedState !== undefined) shareAlerts(client, sharedState);
+  if (runtime.background) schedule(client);
 }
 
 function schedule(client: ClientState): void {
@@ -57,17 +40,11 @@ function schedule(client: ClientState): void {
 export async function checkAlerts(client: ClientState): Promise<void> {
   if (client.closed) return;
   const { alerting, settings } = client;
-  const now = client.runtime.clock.now() - alerting.blockedMs;
-  const changedAt = client.topology.historyChange?.at ?? -Infinity;
+  alerting.checkedAt = client.runtime.clock.now();
+  const now = alerting.checkedAt - alerting.blockedMs;
   const stats = readStats(client);
-  const readings = new Map<string, Partial<AlertMetrics>>([[
-    "",
-    alertMetricsOf({
-      ...stats,
-      secondPrimaries: secondPrimaries(client.topology).length,
-      historyChanges: client.runtime.clock.now() - changedAt < HISTORY_ALERT_MS ? 1 : 0,
-    }),
-  ]]);
+  const firedBefore = ownFiring(alerting);
+  const readings = new Map<string, Partial<AlertMetrics>>([["", readMetrics(client, stats)]]);
   for (const one of client.endpoints.values()) {
     if (isDownReplica(client, one)) readings.set(one.id, { replicaDown: 1 });
   }
@@ -89,40 +66,8 @@ export async function checkAlerts(client: ClientState): Promise<void> {
       raise(client, { ...named, says }, of);
     }
   }
+  recordAlerts(client, stats, firedBefore);
   await allDelivered(client);
-}
-
-function isDownReplica(client: ClientState, endpoint: EndpointState): boolean {
-  const { health, circuit, draining } = statusOf(client, endpoint, client.runtime.clock.now());
-  return health === "down" && countsAsReplica(client, endpoint) && circuit !== "isolated" &&
-    !draining;
-}
-
-/** What a rule's text cannot know: which servers it is about, and what is wrong with them. */
-function detailsOf(
-  { topology, endpoints }: ClientState,
-  stats: Stats,
-  { phase, endpoint, says }: AlertChange,
-  of: AlertMetricName | undefined,
-): readonly string[] {
-  if (endpoint !== undefined) {
-    const one = endpoints.get(endpoint);
-    const because = one && (refusalOf(refusedLogin(one)) ?? failureOf(one));
-    return [`Endpoint "${endpoint}" is down: ${because ?? "it does not answer"}`];
-  }
-  if (phase !== "firing") return [];
-  if (of === "historyChanges") {
-    return topology.historyChange ? [topology.historyChange.because] : [];
-  }
-  if (of === "secondPrimaries") {
-    return secondPrimaries(topology).map((member) =>
-      `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
-    );
-  }
-  if (!namesServers({ says })) return [];
-  return stats.endpoints.filter(({ because }) => because.length > 0).map((
-    { id, health, because },
-  ) => `Endpoint "${id}"${health === "down" ? " is down" : `: ${because.join(", ")}`}`);
 }
 
 /** For `tick()`: checks the rules if it is time. */

@@ -11,6 +11,8 @@ import { isWaking } from "../pool/reached.ts";
 import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { runDueProbes } from "../health/probes/monitor.ts";
 import { blockingError } from "../health/unavailable-reason.ts";
+import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
+import { measureLag } from "../sharing/shared-lag.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import { inCallerScope } from "./open-scope.ts";
@@ -47,7 +49,14 @@ export async function checkHealth(
     await untilAnswer((scope, answer) => readStore(scope, question, answer));
   }
   const all = [...client.endpoints.values()];
-  const due = all.filter((one) => ageMs(client, one) > maxAgeMs(client, one, question));
+  const due = all.filter((one) => {
+    // The answer to a read tells no lag.
+    const isForLag = question !== "readiness" && lacksRecentLag(client, one);
+    const age = isForLag
+      ? client.runtime.clock.now() - one.roleCheck.checkedAt
+      : ageMs(client, one);
+    return age > maxAgeMs(client, one, question);
+  });
   if (due.length > 0 && !client.closed) {
     await untilAnswer((scope, answer) => check(scope, due, question, answer));
   }
@@ -93,7 +102,8 @@ async function check(
     // The monitor joins this check, and moves the circuit by it.
     one.probes.requestedAt = client.runtime.clock.now();
     one.isCheckRequested = true;
-    await requestVitals(scope, one);
+    const needsLag = question !== "readiness" && lacksRecentLag(client, one);
+    await (needsLag ? measureLag(scope, one) : requestVitals(scope, one));
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.
       await query(scope, { text: "select 1", params: [], onPrimary: true }).then(
@@ -108,6 +118,15 @@ async function check(
   if (!isKnown) await Promise.race([found, checks]);
   answer(await wait(scope, undefined, PATIENCE_MS, checks));
   await checks;
+}
+
+/** Without a coordinator, an operator's question may be all that shows a replica's stop, or its end. */
+function lacksRecentLag(
+  { sharedState, runtime }: ClientState,
+  { member, shared }: EndpointState,
+): boolean {
+  if (sharedState?.cached === undefined || member.role !== "replica") return false;
+  return hasStopped(member.load) || runtime.clock.now() - shared.lagAt >= STOPPED_AFTER_MS;
 }
 
 function ageMs({ runtime }: ClientState, { answeredAt, roleCheck }: EndpointState): number {

@@ -95,7 +95,7 @@ export interface Capability {
   /** When a tick has something to do again. */
   dueAt?(client: ClientState): number;
   /** Its statistics. */
-  stats?(client: ClientState, now: number): Partial<Stats>;
+  stats?(client: ClientState, now: number, core: Stats): Partial<Stats>;
   /** The client closes: timers end now. */
   closing?(client: ClientState): Promise<void> | void;
   /** Work that may still end within the close timeout; `undefined`: there is none. */

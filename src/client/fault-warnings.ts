@@ -9,11 +9,13 @@ import { hasStopped } from "../health/rules/replication-lag.ts";
 import { failureOf, isLoginError, refusalOf } from "../health/unavailable-reason.ts";
 import { isBarred } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
+import { entryOf } from "../sharing/shared-state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { hasOnlyFailed } from "../health/server-status.ts";
 
 const DOWN = "is down";
+const STOPPED = "has stopped replicating";
 
 /** Starts to watch the client's events. */
 export function watchFaults(client: ClientState): void {
@@ -30,6 +32,7 @@ export function watchFaults(client: ClientState): void {
       if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) continue;
       warned.set(endpoint, fault);
       if (fault === DOWN && !hasAnswered && suspicion !== undefined) continue;
+      if (fault === STOPPED && isStopRecorded(client, id)) continue;
       warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
     }
   };
@@ -57,7 +60,11 @@ function faultOf(
   // Without its primary a replica has nothing to replicate.
   const hasSource = (): boolean =>
     [...endpoints.values()].some((one) => one.member.role === "primary" && isWell(one));
-  return hasStopped(member.load) && hasSource() ? ["has stopped replicating"] : undefined;
+  return hasStopped(member.load) && hasSource() ? [STOPPED] : undefined;
+}
+
+function isStopRecorded({ sharedState }: ClientState, id: string): boolean {
+  return sharedState !== undefined && entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined;
 }
 
 function isWell({ health, circuit }: EndpointState): boolean {

@@ -39,7 +39,7 @@ export function readStats(client: ClientState): Stats {
     sharing: undefined,
   };
   for (const capability of client.capabilities) {
-    Object.assign(stats, capability.stats?.(client, now));
+    Object.assign(stats, capability.stats?.(client, now, stats));
   }
   return stats;
 }

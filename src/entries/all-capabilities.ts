@@ -47,7 +47,7 @@ import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
 import { writeOnce } from "../exactly-once/idempotent-write.ts";
 import { tokenTexts } from "../exactly-once/rules/table.ts";
 import type { ListeningScope } from "../listening/state.ts";
-import { sharedFiring } from "../client/alert-routing.ts";
+import { firingAlerts } from "../client/firing-alerts.ts";
 import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
@@ -133,8 +133,8 @@ export const alerts: Alerts = {
     ),
   }),
   start: startAlerting,
-  stats: (client) => ({
-    alerts: alertStats(client.alerting, sharedFiring(client).map(({ rule }) => rule)),
+  stats: (client, _now, stats) => ({
+    alerts: alertStats(client.alerting, firingAlerts(client, stats)),
   }),
   afterProbes: ({ client }) => checkAlertsIfDue(client),
   dueAt: ({ alerting, runtime, settings }) =>

@@ -53,14 +53,24 @@ export function settleLag(
   endpoint.measuredAt = now;
   // It was promoted meanwhile.
   if (role === "primary" && asked !== undefined) return true;
+  const position = reading.report.replayedPosition;
+  const wasCurrent = (load.lagMs ?? 0) <= PRECISION_MS;
+  if (lagMs === undefined) load.lagMs = undefined;
+  else {
+    const figure = {
+      lagMs,
+      at: reading.at,
+      ...(lagMs > 0 && position !== undefined && { position }),
+    };
+    recordLag(load, figure, endpoint.applyDelayMs);
+  }
   // The next figure shows whether it has stopped.
-  const hasBegun = (lagMs ?? 0) > PRECISION_MS && (load.lagMs ?? 0) <= PRECISION_MS;
-  if (hasBegun && isMonitored(client, endpoint)) {
+  if (wasCurrent && (lagMs ?? 0) > PRECISION_MS && isMonitored(client, endpoint)) {
     probes.requestedAt = Math.min(probes.requestedAt, now + STOPPED_AFTER_MS);
   }
-  recordLag(load, lagMs, reading.at);
   shared.lagAt = reading.at;
   shared.ownLag = true;
+  client.sharedMonitoring?.onLagMeasured(endpoint);
   rescore(endpoint, now);
   emitWarnings(client, endpoint);
   return true;

@@ -10,7 +10,7 @@ import type { ObservedRole } from "../model/role-event.ts";
 import type { CircuitPhase } from "../model/event.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { checksSuspects, isMonitored } from "./probes/is-monitored.ts";
-import { mayHaveStopped } from "./rules/replication-lag.ts";
+import { isStillStopped } from "./rules/replication-lag.ts";
 
 /** A call takes a server of the lowest rank (`routing/ranking.ts`). Only a call can rank a server as `tried`. */
 export const RANK = {
@@ -41,8 +41,8 @@ const RANK_OF = {
   /** As in SWIM (Das, Gupta and Motivala, 2002): one failure, here or in another process, until the next answer. */
   "suspect": "suspect",
   "ejected": "ejected",
-  /** It comes after the other replicas (`routing/rules/tiers.ts`). */
-  "not replicating": "usable",
+  /** Its rows grow older without a bound, but it answers: it comes before a server that may not. */
+  "not replicating": "ejected",
   /** It has not answered often enough since a failure, and comes last in its tier. */
   "recovering": "usable",
   "slow start": "usable",
@@ -100,7 +100,7 @@ export function describeServer(
   if (isUnverified) reasons.push("unverified");
   if (hasFailed) reasons.push("suspect");
   if (endpoint.ejectedUntil > 0 && !client.panic) reasons.push("ejected");
-  if (load.lagMs && mayHaveStopped(load, now)) reasons.push("not replicating");
+  if (load.lagMs && isStillStopped(load, now)) reasons.push("not replicating");
   if (state === "suspect") reasons.push("recovering");
   if (endpoint.ramp !== undefined) reasons.push("slow start");
 

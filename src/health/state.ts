@@ -123,6 +123,8 @@ export interface SharedMonitoring {
   isMonitoredElsewhere(endpoint: HealthEndpoint): boolean;
   /** How long the first probe waits for the other processes' results. */
   waitMs(): number;
+  /** This process has a new figure of the replica's lag. */
+  onLagMeasured(endpoint: HealthEndpoint): void;
 }
 
 /** Whether the application still uses this client. */
@@ -231,6 +233,10 @@ export interface HealthEndpoint extends TopologyEndpoint {
   measuredAt?: number;
   /** A measurement of its lag that has yet to be compared with the primary (`replication-lag.ts`). */
   lagReading?: LagReading | undefined;
+  /** Whether health checks record its lag although none run at intervals. The figure then expires with the shared state. */
+  isLagWanted?: boolean;
+  /** Its intended delay, when it last told one. */
+  applyDelayMs?: number | undefined;
   replication?: ReplicationProgress;
   /** When a read last had it measured (`call/selection/measurements.ts`). */
   measurementAskedAt?: number;

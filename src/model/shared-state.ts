@@ -41,6 +41,15 @@ export interface RoleClaim {
 export interface LagReport {
   readonly lagMs: number;
   readonly agoMs: number;
+  /** @internal Of a replica that lags: the position up to which it has replayed. */
+  readonly position?: number;
+  /** @internal For how long it had been known to have stopped replicating. */
+  readonly stoppedForMs?: number;
+}
+
+/** @internal The same with the instant of the measurement. */
+export interface LagFigure extends Omit<LagReport, "agoMs"> {
+  readonly at: number;
 }
 
 /** A change of a server's state, as the store has recorded it. */

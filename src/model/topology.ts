@@ -10,6 +10,7 @@
 import type { Endpoint } from "./endpoint.ts";
 import type { ObservedRole } from "./role-event.ts";
 import type { RoleReport } from "./role-report.ts";
+import type { LagFigure } from "./shared-state.ts";
 
 /** The load counters of one endpoint in this process. */
 export interface Load {
@@ -25,12 +26,10 @@ export interface Load {
   score: number;
   /** The replication lag when it was last measured; `undefined`: unknown, or a primary. */
   lagMs: number | undefined;
-  /** @internal The instant up to which it has the primary's changes, and since when that is so. */
-  replay?: { readonly dataAt: number; readonly since: number };
-  /** @internal Until when it counts as having stopped replicating. */
+  /** @internal The last figure of its lag, and the first one since which it has replayed nothing. */
+  replay?: { readonly first: LagFigure; readonly last: LagFigure } | undefined;
+  /** @internal Until when reads avoid it for having stopped replicating. */
   stoppedUntil?: number;
-  /** @internal Whether the only figure of its lag so far is the store's. */
-  isLagInherited?: boolean;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
   /** @internal Whether round robin has had it as a candidate. */

@@ -11,10 +11,18 @@ import type { Timer } from "../ports/runtime.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
 import { sum as sumOf } from "./rules/alert-metrics.ts";
 
-/** An alert that may have to be claimed in the store. */
+/** A sink, with the name under which its alerts are claimed in the store. */
+export interface Recipient {
+  readonly name: string;
+  /** Absent: the claim only records that the alert fires. */
+  readonly delivery?: AlertDelivery;
+}
+
+/** An alert that has to be claimed in the store. */
 export interface SharedAlert {
   readonly change: AlertChange;
-  /** For an alert about a recorded change that no process has claimed: the number of the alert before it, or 0. */
+  readonly recipient: Recipient;
+  /** For an alert that follows from the store's record: the number of the claim before it, or 0. */
   readonly after: number | undefined;
 }
 
@@ -25,8 +33,15 @@ export interface AlertingState {
   readonly emitted: Map<string, AlertChange["phase"]>;
   /** The firing rules whose alert was not sent, because another one says the same. */
   readonly inhibited: Set<string>;
-  /** With a store and a sink: the queue before those of the sinks. */
+  /** With a store: the queue before those of the sinks, and the sinks. */
   claims?: AlertDelivery<SharedAlert>;
+  sinks: readonly Recipient[];
+  /** This client's last claim under each key. A snapshot that still lacks it must not repeat it. */
+  readonly claimed: Map<string, { readonly after: number; readonly at: number }>;
+  /** For each rule that another process has raised: since when this one finds it safe. */
+  readonly safeSince: Map<string, number>;
+  /** When the rules were last checked. */
+  checkedAt: number;
   readonly deliveries: readonly AlertDelivery[];
   nextLook?: Timer | undefined;
   /**
@@ -52,6 +67,10 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
     states: new Map(),
     emitted: new Map(),
     inhibited: new Set(),
+    sinks: [],
+    claimed: new Map(),
+    safeSince: new Map(),
+    checkedAt: -Infinity,
     deliveries,
     blockedMs: 0,
     dueAt: -Infinity,
@@ -81,16 +100,20 @@ export async function allDelivered(client: Deliverer): Promise<void> {
   }
 }
 
-/** `shared`: the rules that fire by the store's record. */
+/** The rules that fired at this client's last check. */
+export function ownFiring({ states }: AlertingState): readonly string[] {
+  return firing([...states.values()].flat());
+}
+
 export function alertStats(
-  { states, deliveries }: AlertingState,
-  shared: readonly string[] = [],
+  { deliveries }: AlertingState,
+  rules: readonly string[] = [],
 ): AlertStats {
   const sum = (key: keyof Deliveries): number => sumOf(deliveries.map((one) => one[key]));
   const failures = deliveries.flatMap(({ lastFailure }) => lastFailure ?? []);
   const last = failures.toSorted((a, b) => b.at - a.at)[0];
   return {
-    firing: [...new Set([...firing([...states.values()].flat()), ...shared])],
+    firing: rules,
     lastFailure: last?.why,
     delivered: sum("delivered"),
     failed: sum("failed"),

@@ -60,6 +60,8 @@ export interface Vitals {
   readonly connectionsMax?: number;
   /** The replication lag, measured on the replica; absent on a primary. */
   readonly lagMs?: number;
+  /** How long the replica is meant to hold changes back (PostgreSQL: `recovery_min_apply_delay`); absent: not at all. */
+  readonly applyDelayMs?: number;
   /**
    * The server's position in the stream of changes, for comparing replicas of one primary (PostgreSQL: the LSN
    * received or replayed, whichever is higher). It never falls.

@@ -20,5 +20,8 @@ export interface Alert extends Omit<AlertEventRecord, "type"> {
 /**
  * Delivers alerts, one at a time and in their order. An error that it throws or rejects with is counted and has
  * no other effect. `signal` fires when the delivery takes too long, or the client is closed.
+ *
+ * Clients that share a store send an alert once to each sink. Two functions are the same sink if they have the same
+ * property `sinkId`, a string; without one, if they have the same source text.
  */
 export type AlertSink = (alert: Alert, signal: AbortSignal) => void | Promise<void>;

@@ -63,6 +63,7 @@ export function selectHedgeEndpoint(
   const chosen = pickBest(client, tiersFor(client, operation), operation, (server, one) => {
     const isUnfit = rankFor(server, one, operation) >= RANK.tried ||
       server.reasons.includes("ejected") || server.reasons.includes("unverified") ||
+      (!isSilent && server.reasons.includes("not replicating")) ||
       (isPresumed(one) && !takesOldRows) || (callsUnknown === true && !isOnlyReplica(one.member));
     return isUnfit ? RANK.unavailable : server.rank;
   });
@@ -89,6 +90,7 @@ export function hasPeer(
   for (const tier of tiersFor(client, operation)) {
     for (const one of endpointsOf(client, tier)) {
       const server = describeServer(client, one, operation.now);
+      if (server.reasons.includes("not replicating")) continue;
       if (server.role !== "primary" && rankFor(server, one, operation) < RANK.suspect) return true;
     }
     if (tier.includes(endpoint.member)) break;

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { stoppedLast } from "./rules/tiers.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Member } from "../model/topology.ts";
 import { bookmarked } from "./rules/bookmarked-routes.ts";
@@ -17,7 +16,6 @@ import {
 } from "../topology/replication-positions.ts";
 import type { RoutingClient } from "./state.ts";
 import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
-import { describeServer } from "../health/server-description.ts";
 
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
 export interface RoutingRequest extends Need {
@@ -34,7 +32,7 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
   const { bookmark, laggingReplicas, laggedAt = Infinity, work } = need;
   let tiers = usualTiers(client, need);
   if (work === "read" && need.preference.mode !== "primary") {
-    tiers = byLagAge(client, need, byReplication(client, need, tiers));
+    tiers = byLagAge(client, need, tiers);
   }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (bookmark === undefined || work === "write") return tiers;
@@ -101,19 +99,6 @@ function byLagAge(
     ...tiers.map((tier) => tier.filter((m) => !isValid(m) && !lacksLag(client, need, m))),
   ].filter((tier) => tier.length > 0);
   return checked.length > 0 ? checked : tiers;
-}
-
-function byReplication(
-  client: RoutingClient,
-  { now }: RoutingRequest,
-  tiers: readonly Tier[],
-): readonly Tier[] {
-  const stopped: Member[] = [];
-  for (const endpoint of client.endpoints.values()) {
-    const { reasons } = describeServer(client, endpoint, now);
-    if (reasons.includes("not replicating")) stopped.push(endpoint.member);
-  }
-  return stopped.length > 0 ? stoppedLast(tiers, stopped) : tiers;
 }
 
 function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {

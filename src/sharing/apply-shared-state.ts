@@ -5,15 +5,15 @@
  * @module
  */
 
-import { recordLag } from "../health/rules/replication-lag.ts";
+import { applyLag, forgetIfOld } from "./shared-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { adopt, validMs } from "./rules/adopt.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { isOver } from "../health/rules/slow-start.ts";
-import { moveCircuit, rescore } from "../health/circuit-breaker.ts";
-import { findingsValidMs, isProber } from "./monitor-lease.ts";
+import { moveCircuit } from "../health/circuit-breaker.ts";
+import { isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
 import { probeSoon } from "../health/probes/monitor.ts";
@@ -153,32 +153,4 @@ function applyRemoval(
   updateTopology(client, { type: "kept", id });
   client.bus.emit({ type: "endpoint", endpoint: id, change: "added" });
   probeSoon(client, endpoint);
-}
-
-/**
- * Applies the replication lag that others measured, if it is newer. It expires: a replica whose lag
- * is no longer measured may be an hour behind.
- */
-function applyLag(client: SharingClient, endpoint: SharingEndpoint, { lag }: CachedEndpoint): void {
-  const { member, shared } = endpoint;
-  if (lag !== undefined && lag.at > shared.lagAt && member.role === "replica") {
-    recordLag(member.load, lag.lagMs, lag.at, true);
-    shared.lagAt = lag.at;
-    shared.ownLag = false;
-    rescore(endpoint, client.runtime.clock.now());
-  }
-}
-
-/** Forgets every lag that was measured too long ago. */
-export function forgetOldLag(client: SharingClient, sharedState: SharedState): void {
-  for (const endpoint of client.endpoints.values()) forgetIfOld(client, sharedState, endpoint);
-}
-
-function forgetIfOld(
-  client: SharingClient,
-  sharedState: SharedState,
-  endpoint: SharingEndpoint,
-): void {
-  const ageMs = client.runtime.clock.now() - endpoint.shared.lagAt;
-  if (ageMs > findingsValidMs(client, sharedState)) endpoint.member.load.lagMs = undefined;
 }

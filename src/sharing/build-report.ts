@@ -13,6 +13,7 @@
 
 import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
+import { lagReportOf } from "./shared-lag.ts";
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
@@ -57,9 +58,8 @@ function endpointReportOf(
     client.topology.members.some((one) => one.role === "primary" && one.said !== undefined);
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
-  const { lagMs } = member.load;
+  const lag = lagReportOf(endpoint, now);
   const failure = failureOf(endpoint);
-  const knowsLag = lagMs !== undefined && shared.ownLag;
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
@@ -69,7 +69,7 @@ function endpointReportOf(
     ...(knowsRole && {
       role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
     }),
-    ...(knowsLag && { lag: { lagMs, agoMs: now - shared.lagAt } }),
+    ...(lag && { lag }),
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
   };

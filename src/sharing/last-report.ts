@@ -10,6 +10,7 @@ import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isStoreWell, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+import { unconfirmedStops } from "./shared-lag.ts";
 import { sync } from "./sync.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
@@ -45,7 +46,8 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
     [...client.endpoints.values()].filter((one) => isBeingJudged(client, one));
   const isBusy = (): boolean =>
     client.running > 0 || isSyncing(client, sharedState, clock.now()) ||
-    judged().some((one) => !isOverdue(client, one));
+    judged().some((one) => !isOverdue(client, one)) ||
+    unconfirmedStops(client, sharedState).some((one) => isBeingMeasured(client, one));
   const finish = async (): Promise<void> => {
     while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
     for (const endpoint of judged()) {
@@ -68,6 +70,11 @@ function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolea
   return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
     (failed > 0 || hasDoubtedRole(client) || lastToldRole !== member.role ||
       isOverdue(client, endpoint));
+}
+
+function isBeingMeasured(client: SharingClient, endpoint: SharingEndpoint): boolean {
+  return (client.scope.pending.probes.has(endpoint) || endpoint.lagReading !== undefined) &&
+    !isOverdue(client, endpoint);
 }
 
 /** A distant server is waited for while it answers step by step, and one that wakes up until the close timeout. */

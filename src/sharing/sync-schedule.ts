@@ -11,6 +11,7 @@ import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
 import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+import { hasLagNews, measureLag, unconfirmedStops } from "./shared-lag.ts";
 import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
@@ -43,6 +44,11 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
     waitMs: () => coldStartWaitMs(client),
+    onLagMeasured(endpoint: SharingEndpoint) {
+      if (!hasLagNews(sharedState, endpoint)) return;
+      client.checkFaults?.();
+      syncSoon(client, sharedState);
+    },
   };
   const hurry = (): void => {
     if (!sharedState.isApplying) syncSoon(client, sharedState);
@@ -151,6 +157,12 @@ async function syncFully(
   if (grantedTrials(client, sharedState).length > 0) {
     if (awaitsTrials) await tryAndReport(scope);
     else scope.detach(tryAndReport);
+  }
+  for (const endpoint of unconfirmedStops(client, sharedState)) {
+    scope.detach(async (own) => {
+      await measureLag(own, endpoint);
+      await syncIfUrgent(own);
+    });
   }
   // Only a steady process can check the endpoints for the others.
   if (isSteady(sharedState) || sharedState.prober === "mine") {

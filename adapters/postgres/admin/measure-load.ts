@@ -7,7 +7,7 @@
 import type { Vitals } from "../../../src/ports/connector.ts";
 import { jsonArray, type RunQuery } from "./internal-query.ts";
 import { type Refusals, withStandbyTest } from "./refusals.ts";
-import { LAG, type Lags } from "./replication-lag.ts";
+import { LAG, type Lags, readApplyDelay } from "./replication-lag.ts";
 
 /**
  * Returns the server's connection counts as `[used, max]`. Counting backend IDs takes 0.3 µs per session, compared with
@@ -47,12 +47,15 @@ type LoadColumn = "connections" | "lag" | "walPosition";
 /** Reads the values of {@link LOAD_COLUMNS}, of which any may be missing. */
 export function readLoad(values: Partial<Record<LoadColumn, unknown>>, lags: Lags): Vitals {
   const [used, max] = jsonArray(values.connections);
-  const lagMs = lags.read(jsonArray(values.lag));
+  const lag = jsonArray(values.lag);
+  const lagMs = lags.read(lag);
+  const applyDelayMs = readApplyDelay(lag);
   const [position] = jsonArray(values.walPosition);
   return {
     ...typeof used === "number" && typeof max === "number" &&
       { connectionsUsed: used, connectionsMax: max },
     ...lagMs !== undefined && { lagMs },
+    ...applyDelayMs !== undefined && { applyDelayMs },
     ...typeof position === "string" && { position: BigInt(position) },
   };
 }

@@ -14,7 +14,7 @@ import { evictOldest } from "../protocol/evict-oldest.ts";
 import { MAX_SAMPLES, MAX_SERVERS } from "./limits.ts";
 
 /**
- * Returns `[server, standby, now, lastMessageAt, overdue, end, replayed, committed]`, with times in milliseconds and
+ * Returns `[server, standby, now, lastMessageAt, overdue, end, replayed, committed, delay]`, with times in milliseconds and
  * positions in bytes.
  *
  * - server: the start time in microsecond precision, which distinguishes the servers behind one address.
@@ -26,6 +26,7 @@ import { MAX_SAMPLES, MAX_SERVERS } from "./limits.ts";
  * - replayed: the replay position. If it is behind `end`, it is read again after 20 ms, because under load some WAL is
  *   always in transit (median 0.4 ms, at most 10 ms).
  * - committed: the time of the last replayed commit, by the primary's clock.
+ * - delay: `recovery_min_apply_delay`, which every role may read.
  */
 export const LAG = `select json_build_array(
     extract(epoch from pg_postmaster_start_time()),
@@ -38,7 +39,8 @@ export const LAG = `select json_build_array(
       when not standby or pg_last_wal_replay_lsn() >= stream_end or pg_sleep(0.02) is not null
         then pg_last_wal_replay_lsn() - '0/0'::pg_lsn
     end,
-    extract(epoch from pg_last_xact_replay_timestamp()) * 1000
+    extract(epoch from pg_last_xact_replay_timestamp()) * 1000,
+    extract(epoch from current_setting('recovery_min_apply_delay', true)::interval) * 1000
   )::text
   from (
     select pg_is_in_recovery() as standby,
@@ -49,6 +51,12 @@ export const LAG = `select json_build_array(
     from (select 1) as one left join pg_stat_get_wal_receiver() on pid is not null
     offset 0
   ) as seen`;
+
+/** A standby's intended delay, from a result of {@link LAG}; `undefined`: it has none. */
+export function readApplyDelay(values: readonly unknown[]): number | undefined {
+  const { 1: standby, 8: delay } = values;
+  return standby === true && typeof delay === "number" && delay > 0 ? delay : undefined;
+}
 
 /** A sample: at time `at`, the primary's WAL ended at position `end`. */
 interface WalSample {

@@ -32,7 +32,7 @@ export async function runDeepHealthCheck(
 ): Promise<Check | undefined> {
   const failedTransaction = await checkTransaction(endpoint, connection, bound, known);
   const failedMeasurement = await readVitals(endpoint, connection, bound, known);
-  const { lagMs, position } = endpoint.vitals;
+  const { lagMs, position, applyDelayMs } = endpoint.vitals;
   const { load } = endpoint.member;
   const at = client.runtime.clock.now();
   const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
@@ -40,7 +40,8 @@ export async function runDeepHealthCheck(
   // With a store the figure may be another process's, and expires by its age.
   if (known.role !== "replica" || !(isKept || client.sharedMonitoring)) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if (isKept && failedMeasurement === undefined) {
+  else if ((isKept || endpoint.isLagWanted === true) && failedMeasurement === undefined) {
+    endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };
   }
   if (endpoint.lagReading === undefined) endpoint.measuredAt = at;

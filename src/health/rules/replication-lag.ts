@@ -6,6 +6,7 @@
  * @module
  */
 
+import type { LagFigure } from "../../model/shared-state.ts";
 import type { LastRoleReport, Load } from "../../model/topology.ts";
 
 /** How long WAL may take to reach a replica: a round trip between continents (our choice). */
@@ -17,11 +18,8 @@ export const STOPPED_AFTER_MS = 5_000;
 /** Figures of a lag vary by less than this: MySQL counts in seconds. */
 export const PRECISION_MS = 1_000;
 
-/** More lag than a recovery conflict causes (`max_standby_streaming_delay`). */
-const FAR_BEHIND_MS = 30_000;
-
 /** Without a new figure reads avoid a stopped replica for this long: two checks of an idle client. */
-const STOPPED_VALID_MS = 120_000;
+export const STOPPED_VALID_MS = 120_000;
 
 /** A replica's report, with the lag that it measured itself. */
 export interface LagReading extends LastRoleReport {
@@ -67,27 +65,38 @@ export function committedAt({ report }: LagReading, source: LastRoleReport): num
   return source.at - Math.max(0, reportedAt - at || 0);
 }
 
+/** Whether a replica has replayed nothing between two figures. Without positions: whether its lag grew as fast as time passed. */
+function standsStill(earlier: LagFigure, later: LagFigure): boolean {
+  if (later.lagMs === 0) return false;
+  if (later.position !== undefined) return later.position === earlier.position;
+  return Math.abs((later.lagMs - earlier.lagMs) - (later.at - earlier.at)) <= PRECISION_MS;
+}
+
+/** The later of two figures, of any processes. A replica that had stopped counts so until it replays again. */
+export function laterFigure(one: LagFigure | undefined, other: LagFigure): LagFigure {
+  if (one === undefined) return other;
+  const [earlier, later] = other.at > one.at ? [one, other] : [other, one];
+  if (earlier.stoppedForMs === undefined || !standsStill(earlier, later)) return later;
+  const stoppedForMs = earlier.stoppedForMs + later.at - earlier.at;
+  return { ...later, stoppedForMs: Math.max(stoppedForMs, later.stoppedForMs ?? 0) };
+}
+
 /**
- * Records a figure of this process or of another one. A replica has stopped if its lag grows as
- * fast as time passes, and counts so until its lag falls.
+ * Records a figure of this process or of another one. A replica has stopped if it lacks changes, and replays none for
+ * `STOPPED_AFTER_MS` longer than it is meant to delay them.
  */
-export function recordLag(
-  load: Load,
-  lagMs: number | undefined,
-  at: number,
-  isStored = false,
-): void {
-  load.isLagInherited = isStored && load.lagMs === undefined;
-  const stays = hasStopped(load) && (lagMs ?? 0) >= (load.lagMs ?? 0);
-  load.lagMs = lagMs;
-  if (lagMs === undefined) return;
-  const dataAt = at - lagMs;
-  if (load.replay === undefined || Math.abs(dataAt - load.replay.dataAt) > PRECISION_MS) {
-    load.replay = { dataAt, since: at };
-  }
-  load.stoppedUntil = stays || at - load.replay.since >= STOPPED_AFTER_MS
-    ? at + STOPPED_VALID_MS
-    : 0;
+export function recordLag(load: Load, figure: LagFigure, applyDelayMs = 0): void {
+  const before = load.replay;
+  const isStill = before !== undefined && standsStill(before.first, figure);
+  const first = isStill ? before.first : figure;
+  let last = isStill ? laterFigure(before.last, figure) : figure;
+  // The lag does not grow while the primary is known not to run.
+  const isOverdue = isStill && figure.lagMs > before.last.lagMs &&
+    figure.at - first.at >= STOPPED_AFTER_MS + applyDelayMs;
+  if (isOverdue) last = { stoppedForMs: 0, ...last };
+  load.lagMs = figure.lagMs;
+  load.replay = { first, last };
+  load.stoppedUntil = last.stoppedForMs === undefined ? 0 : figure.at + STOPPED_VALID_MS;
 }
 
 /** Whether the replica has stopped replicating. */
@@ -95,8 +104,14 @@ export function hasStopped({ lagMs, stoppedUntil = 0 }: Load): boolean {
   return stoppedUntil > 0 && lagMs !== undefined;
 }
 
-/** Whether reads avoid it. A new client has one figure, from its store, and none to compare it with. */
-export function mayHaveStopped(load: Load, now: number): boolean {
-  return (hasStopped(load) && now < (load.stoppedUntil ?? 0)) ||
-    (load.isLagInherited === true && (load.lagMs ?? 0) > FAR_BEHIND_MS);
+/** Whether it has, by a finding that is recent enough for reads to avoid it. */
+export function isStillStopped(load: Load, now: number): boolean {
+  return hasStopped(load) && now < (load.stoppedUntil ?? 0);
+}
+
+/** For how long it has been known to have stopped; `undefined`: it has not. */
+export function stoppedMs(load: Load, now: number): number | undefined {
+  const last = load.replay?.last;
+  if (!hasStopped(load) || last?.stoppedForMs === undefined) return undefined;
+  return last.stoppedForMs + now - last.at;
 }

@@ -181,6 +181,15 @@ function fires(state: RuleState | undefined): boolean {
   return state !== undefined && state.phase !== "pending";
 }
 
+/** Whether the value is on the alarming side of the limit: by default, of the one at which a firing alert ends. */
+export function isBeyond(
+  rule: AlertRule,
+  value: number,
+  limit: number = rule.clearAt ?? rule.threshold,
+): boolean {
+  return rule.when === "above" ? value > limit : value < limit;
+}
+
 function stepRule(
   before: RuleState | undefined,
   value: number,
@@ -189,15 +198,13 @@ function stepRule(
 ): RuleState | undefined {
   // The defaults are twice the interval at which the rules are checked.
   const { forMs = ALERT_RULE_NUMBERS.forMs, clearForMs = ALERT_RULE_NUMBERS.clearForMs } = rule;
-  const isBeyond = (limit: number): boolean =>
-    rule.when === "above" ? value > limit : value < limit;
   const enter = (phase: RuleState["phase"]): RuleState => ({ rule: rule.name, phase, since: now });
   if (before === undefined || before.phase === "pending") {
-    if (!isBeyond(rule.threshold)) return undefined;
+    if (!isBeyond(rule, value, rule.threshold)) return undefined;
     const pending = before ?? enter("pending");
     return now - pending.since >= forMs ? enter("firing") : pending;
   }
-  if (isBeyond(rule.clearAt ?? rule.threshold)) {
+  if (isBeyond(rule, value)) {
     return before.phase === "firing" ? before : enter("firing");
   }
   const clearing = before.phase === "clearing" ? before : enter("clearing");

@@ -53,20 +53,6 @@ export function standbysLast(
   return movedLast(tiers, isStandby);
 }
 
-/**
- * Moves replicas that have stopped replicating behind the last one that has not. They stay before a primary that comes
- * later still, which may not bear all reads.
- */
-export function stoppedLast(
-  tiers: readonly (readonly Member[])[],
-  stopped: readonly Member[],
-): readonly (readonly Member[])[] {
-  const isStopped = (m: Member): boolean => stopped.includes(m);
-  const end = 1 +
-    tiers.findLastIndex((tier) => tier.some((m) => m.role === "replica" && !isStopped(m)));
-  return [...movedLast(tiers.slice(0, end), isStopped), ...tiers.slice(end)];
-}
-
 /** Splits each tier, and puts the parts that are `last` behind all others. Leaves no tier empty. */
 function movedLast(
   tiers: readonly (readonly Member[])[],

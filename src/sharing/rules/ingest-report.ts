@@ -8,6 +8,7 @@
 import type { EndpointReport, Report, RoleClaim } from "../../model/shared-state.ts";
 import { changeEndpoint } from "./change-endpoint.ts";
 import { withinBounds } from "./evidence.ts";
+import { laterFigure } from "../../health/rules/replication-lag.ts";
 import { addReport } from "./fleet.ts";
 import { recover, settle, type StepContext } from "./shared-circuit.ts";
 import { AT_ONCE_MS, type Cluster, MAX_ACCUSERS, type SharedEndpoint } from "./state.ts";
@@ -66,8 +67,9 @@ function ingestFinding(
     endpoint = { ...endpoint, users: addReport(endpoint.users, inUseMs, now) };
   }
   if (role) endpoint = withRole(endpoint, role, now);
-  if (lag && now - lag.agoMs > (endpoint.lag?.at ?? -Infinity)) {
-    endpoint = { ...endpoint, lag: { lagMs: lag.lagMs, at: now - lag.agoMs } };
+  if (lag) {
+    const { agoMs, ...figure } = lag;
+    endpoint = { ...endpoint, lag: laterFigure(endpoint.lag, { ...figure, at: now - agoMs }) };
   }
   return withOutdated(endpoint, word, now);
 }

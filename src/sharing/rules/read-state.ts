@@ -107,7 +107,12 @@ const ENDPOINT: Schema<SharedEndpoint> = {
   answeredAt: readNumber,
   ramp: { startedAt: [readNumber, REQUIRED], overMs: [readAmount, REQUIRED] },
   role: { role: [toRole, REQUIRED], generation: readCount, at: [readNumber, REQUIRED] },
-  lag: { lagMs: [readAmount, REQUIRED], at: [readNumber, REQUIRED] },
+  lag: {
+    lagMs: [readAmount, REQUIRED],
+    at: [readNumber, REQUIRED],
+    position: readAmount,
+    stoppedForMs: readAmount,
+  },
   removed: readFlag,
 };
 

@@ -89,7 +89,12 @@ const ROLE: Schema<RoleClaim> = {
   agoMs: [readMs, 0],
 };
 
-const LAG: Schema<LagReport> = { lagMs: [readMs, REQUIRED], agoMs: [readMs, 0] };
+const LAG: Schema<LagReport> = {
+  lagMs: [readMs, REQUIRED],
+  agoMs: [readMs, 0],
+  position: readAmount,
+  stoppedForMs: readAmount,
+};
 
 const ENDPOINT_REPORT: Schema<EndpointReport> = {
   id: [readId, REQUIRED],

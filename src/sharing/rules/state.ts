@@ -10,7 +10,7 @@
  */
 
 import type { Role } from "../../model/endpoint.ts";
-import type { KnownServer, SentAlert, StateChange } from "../../model/shared-state.ts";
+import type { KnownServer, LagFigure, SentAlert, StateChange } from "../../model/shared-state.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;
@@ -32,8 +32,8 @@ export const MAX_ACCUSERS_IN_ALL = 224;
 export const MAX_REPORTERS = 32;
 /** The most changes of state that are kept. With them a small fleet's state still fits one read unit of Deno KV, 4 KiB. */
 export const MAX_CHANGES = 32;
-/** The most alerts whose last claim is kept: one for each recorded outage, and one for each default rule. */
-export const MAX_ALERTS = 40;
+/** The most alerts whose last claim is kept. An alert counts once for each sink. */
+export const MAX_ALERTS = 100;
 /** A longer id is invalid. */
 export const MAX_ID_LENGTH = 128;
 /**
@@ -137,7 +137,7 @@ export interface SharedEndpoint {
   readonly answeredAt?: number;
   readonly ramp?: { readonly startedAt: number; readonly overMs: number };
   readonly role?: { readonly role: Role; readonly generation?: number; readonly at: number };
-  readonly lag?: { readonly lagMs: number; readonly at: number };
+  readonly lag?: LagFigure;
   readonly removed?: boolean;
 }
 

@@ -18,6 +18,7 @@ import { coveredMs, isKnownReport, noReporters, othersPresent, recordReporter } 
 import type { ClusterEvent } from "./event.ts";
 import { stepByServer } from "./identity/translate-event.ts";
 import { ingestReport } from "./ingest-report.ts";
+import { isLagNews } from "./lag-record.ts";
 import { isReporter } from "./read-json.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
 import type { Cluster } from "./state.ts";
@@ -154,7 +155,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
   if (before.endpoints.length !== after.endpoints.length) return true;
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];
-    return was === undefined ||
+    return was === undefined || isLagNews(was.lag, one.lag) ||
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||

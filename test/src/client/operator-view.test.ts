@@ -46,7 +46,7 @@ describe("a new client's statistics", () => {
     expect(await f.shown()).toMatchObject({
       endpoints: [{ health: "down" }, { health: "alive" }, { circuit: "isolated" }],
       total: { available: 1 },
-      alerts: { firing: ["noPrimary"] },
+      alerts: { firing: ["fewEndpoints", "lowScore", "noPrimary"] },
       sharing: { state: "fresh", changes: [{ change: "down" }, { change: "isolated" }] },
     });
   });

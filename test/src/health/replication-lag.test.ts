@@ -7,7 +7,7 @@ import { readFor, statsOf } from "../../support/stage/watch.ts";
 type Fault = "stalled" | "disconnected" | "paused";
 
 /** Servers as an ordinary role sees them, at default intervals. Another process writes. */
-function cluster(options: StageOptions = {}, lives = true, transitMs = 0) {
+function cluster(options: StageOptions = {}, lives = true, transitMs = 0, applyDelayMs = 0) {
   const s = stage(
     { probe: {}, balance: "roundRobin", readPreference: "secondaryPreferred", ...options },
     { background: lives, persistentIO: lives },
@@ -33,7 +33,10 @@ function cluster(options: StageOptions = {}, lives = true, transitMs = 0) {
     replica.vitals = () => {
       const { receiving, receivedPosition, replayedPosition, replicatedAt } = replica.report();
       const positions = [receivedPosition, replayedPosition, replicatedAt];
-      return { lagMs: lag.read([true, now(), receiving ? now() : null, false, ...positions]) ?? 0 };
+      return {
+        applyDelayMs,
+        lagMs: lag.read([true, now(), receiving ? now() : null, false, ...positions]) ?? 0,
+      };
     };
   }
   return {
@@ -82,7 +85,7 @@ describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %
     expect(s.db.stats().alerts.firing).toEqual([]);
   });
 
-  test("is noticed by an idle client, and serves if no other replica does", async () => {
+  test("is noticed by an idle client, and serves if no other server does", async () => {
     const s = cluster({ alerts: { deliver: () => {} } });
     await s.servers(1_000);
     await s.clock.advance(100_000);
@@ -91,7 +94,23 @@ describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %
     await s.clock.advance(45_000);
     expect(s.db.stats().alerts.firing).toEqual(["replicationStopped"]);
     s.c.die();
+    expect(await s.servers(5_000)).toEqual(["a"]);
+    s.a.die();
     expect(await s.servers(5_000)).toEqual(["b"]);
+  });
+
+  test.each(
+    [
+      ["secondaryPreferred", ["a"]],
+      ["nearest", ["a"]],
+      ["secondary", ["b", "c"]],
+    ] as const,
+  )("like all others leaves the reads of %s to %j", async (readPreference, servers) => {
+    const s = cluster({ readPreference });
+    for (const replica of [s.b, s.c]) s.stop(replica, fault);
+    s.write();
+    await s.servers(18_000);
+    expect(await s.servers(5_000)).toEqual(servers);
   });
 
   test("has no lag while the primary is idle", async () => {
@@ -125,11 +144,35 @@ test("a stopped replica still yields after the primary has died", async () => {
   expect(await s.servers(60_000)).toEqual(["c"]);
 });
 
-test("a new client avoids a replica that its store knows to be far behind", async () => {
+test.each([
+  { what: "a steady lag", lagMs: 4_000, applyDelayMs: 0, everyMs: 1_000 },
+  { what: "lag after a pause in the writes", lagMs: 4_000, applyDelayMs: 0, everyMs: 23_000 },
+  { what: "an intended delay", lagMs: 40_000, applyDelayMs: 40_000, everyMs: 55_000 },
+])("$what is no stop", async ({ lagMs, applyDelayMs, everyMs }) => {
+  const s = cluster({}, true, lagMs, applyDelayMs);
+  for (let ms = 0; ms < 120_000; ms += 1_000) {
+    if (ms % everyMs === 0) s.write();
+    expect(await s.servers(1_000)).not.toContain("a");
+    expect(statsOf(s, "b").replicationStopped).toBeUndefined();
+  }
+});
+
+test("a delayed replica has stopped once its changes are overdue", async () => {
+  const s = cluster({}, true, 20_000, 20_000);
+  s.stop(s.b, "paused");
+  s.write();
+  await s.servers(50_000);
+  expect(await s.servers(5_000)).toEqual(["c"]);
+});
+
+test.each([
+  ["avoids a replica that has stopped", { lagMs: 6_000, stoppedForMs: 0 }, ["c", "c"]],
+  ["uses a replica that only lags", { lagMs: 60_000 }, ["b", "c"]],
+])("by its store, a new client %s", async (_, lag, servers) => {
   const s = sharedStage();
-  s.store.hear("other", { id: "b", lag: { lagMs: 60_000, agoMs: 0 } });
+  s.store.hear("other", { id: "b", lag: { ...lag, agoMs: 0 } });
   const db = s.isolate();
-  for (let n = 0; n < 4; n++) expect(await read(s, db)).toBe("c");
+  expect([await read(s, db), await read(s, db)].toSorted()).toEqual(servers);
 });
 
 test("lag grows while the primary is cut off, since others may write there", async () => {

@@ -179,6 +179,18 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       });
     });
 
+    test("measure() tells an ordinary role the intended delay", async () => {
+      const connection = await connect(replicas[0], { user: "poor" });
+      for (const [setting, delayMs] of [["90min", 5_400_000], ["250ms", 250], ["0", undefined]]) {
+        await replicas[0].query(`alter system set recovery_min_apply_delay = '${setting}'`);
+        await replicas[0].query("select pg_reload_conf()");
+        await until(async () => (await vitals(connection)).applyDelayMs === delayMs, {
+          what: "the delay",
+        });
+      }
+      expect(await vitals(connection)).toHaveProperty("lagMs");
+    });
+
     test("measure() omits metrics that the user may not query", async () => {
       await primary.query("revoke execute on function pg_last_wal_receive_lsn() from public");
       await cluster.waitCaughtUp();

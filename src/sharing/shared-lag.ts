@@ -1,0 +1,99 @@
+/**
+ * Replication lag in the shared state. A figure expires: a replica whose lag is no longer measured may be an hour behind.
+ * That a replica has stopped replicating holds until a process sees it replay.
+ *
+ * @module
+ */
+
+import { rescore } from "../health/circuit-breaker.ts";
+import { requestMeasurement } from "../health/probes/requests.ts";
+import {
+  isStillStopped,
+  laterFigure,
+  recordLag,
+  STOPPED_VALID_MS,
+} from "../health/rules/replication-lag.ts";
+import type { LagReport } from "../model/shared-state.ts";
+import { findingsValidMs } from "./monitor-lease.ts";
+import { isLagNews, recheckAt } from "./rules/lag-record.ts";
+import type { CachedEndpoint } from "./rules/merge.ts";
+import { entryOf } from "./shared-state.ts";
+import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+
+/** The figure that this process has measured itself. */
+export function lagReportOf(
+  { member: { load }, shared }: SharingEndpoint,
+  now: number,
+): LagReport | undefined {
+  if (!shared.ownLag || load.lagMs === undefined || load.replay === undefined) return undefined;
+  const { at, ...figure } = load.replay.last;
+  return { ...figure, agoMs: now - at };
+}
+
+/** Whether its last figure is worth a report of its own. */
+export function hasLagNews(
+  sharedState: SharedState,
+  { id, member: { load } }: SharingEndpoint,
+): boolean {
+  return load.lagMs !== undefined && isLagNews(entryOf(sharedState, id)?.lag, load.replay?.last);
+}
+
+/** Applies what others have measured and concluded, unless this process has seen otherwise since. */
+export function applyLag(
+  client: SharingClient,
+  endpoint: SharingEndpoint,
+  { lag }: CachedEndpoint,
+): void {
+  const { member: { load, role }, shared } = endpoint;
+  if (lag === undefined || role !== "replica") return;
+  const now = client.runtime.clock.now();
+  const isStop = lag.stoppedForMs !== undefined;
+  if (lag.at > shared.lagAt) {
+    // The sender of a position has judged it, and knew the intended delay. Earlier releases send none.
+    recordLag(load, lag, lag.position === undefined ? endpoint.applyDelayMs : Infinity);
+    shared.lagAt = lag.at;
+    shared.ownLag = false;
+  } else if (isStop && load.replay?.last.at === shared.lagAt) {
+    recordLag(load, laterFigure(load.replay.last, lag), Infinity);
+  } else return;
+  if (isStop && load.stoppedUntil !== 0) load.stoppedUntil = now + STOPPED_VALID_MS;
+  rescore(endpoint, now);
+}
+
+/** Forgets every lag that was measured too long ago. */
+export function forgetOldLag(client: SharingClient, sharedState: SharedState): void {
+  for (const endpoint of client.endpoints.values()) forgetIfOld(client, sharedState, endpoint);
+}
+
+export function forgetIfOld(
+  client: SharingClient,
+  sharedState: SharedState,
+  { member: { load, role }, shared }: SharingEndpoint,
+): void {
+  const now = client.runtime.clock.now();
+  if (load.lagMs && isStillStopped(load, now)) {
+    if (role !== "replica") load.lagMs = undefined;
+  } else if (now - shared.lagAt > findingsValidMs(client, sharedState)) load.lagMs = undefined;
+}
+
+/** The stopped replicas that no process has measured for too long. They get no reads, so nothing else shows their return. */
+export function unconfirmedStops(
+  client: SharingClient,
+  { cached }: SharedState,
+): SharingEndpoint[] {
+  const due: SharingEndpoint[] = [];
+  if (cached?.probes !== false) return due;
+  for (const endpoint of client.endpoints.values()) {
+    const { member: { load }, circuit, suspicion } = endpoint;
+    if (!load.lagMs || load.replay === undefined) continue;
+    const answers = circuit.phase === "closed" && suspicion === undefined;
+    if (answers && cached.takenAt >= recheckAt(load.replay.last)) due.push(endpoint);
+  }
+  return due;
+}
+
+/** Measures a replica's lag, also where no health checks run at intervals. Never rejects. */
+export function measureLag(scope: SharingScope, endpoint: SharingEndpoint): Promise<void> {
+  endpoint.isLagWanted = true;
+  return requestMeasurement(scope, endpoint, { maxLagMs: Infinity, score: false });
+}
