@@ -8,7 +8,7 @@ import type { Alert, AlertSink } from "../../src/ports/observer.ts";
 import { attempt, type WebhookRequest, type WebhookRuntime } from "./attempt.ts";
 import { signatures, type SignedContent } from "./signature.ts";
 import { readWebhook, type WebhookOptions, type WebhookSettings } from "./webhook-options.ts";
-import { shortDigest } from "../../src/sharing/rules/identity/sink-name.ts";
+import { shortDigest } from "../../src/model/digest.ts";
 import { backoffMs } from "../../src/time/backoff.ts";
 import { pause, PLATFORM_CLOCK } from "../wire/wait.ts";
 

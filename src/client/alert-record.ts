@@ -88,7 +88,7 @@ function begin(client: ClientState, rule: AlertRule, sinceMs: number): void {
   const says = [change.says, ...detailsOf(client, stats, change, rule.of)].join(". ");
   const isDue = (sent: SentAlert | undefined): boolean => {
     if (sent?.phase !== "firing") return (sent?.agoMs ?? Infinity) >= sinceMs;
-    return rule.of === "historyChanges" && sent.agoMs >= sinceMs + STALE_MS;
+    return sent.agoMs >= sinceMs + STALE_MS;
   };
   claimIfDue(client, { change: { ...change, says }, isDue }, [...sinks, STATISTICS]);
 }
@@ -130,6 +130,7 @@ function holdsForAll({ endpoints }: ClientState, of: AlertMetricName): boolean {
   );
 }
 
-function keepsUp({ member: { role, load }, applyDelayMs = 0 }: EndpointState): boolean {
-  return role === "primary" || (load.lagMs ?? Infinity) < STOPPED_AFTER_MS + applyDelayMs;
+function keepsUp({ member: { role, load }, downSince, applyDelayMs = 0 }: EndpointState): boolean {
+  return role === "primary" || downSince !== undefined ||
+    (load.lagMs ?? Infinity) < STOPPED_AFTER_MS + applyDelayMs;
 }

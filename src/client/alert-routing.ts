@@ -5,10 +5,10 @@
  */
 
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import type { SharedAlert } from "../observability/alert-state.ts";
+import type { Recipient, SharedAlert } from "../observability/alert-state.ts";
 import type { AlertMetricName } from "../observability/rules/alert-metrics.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
-import { claimDelivery, claimFinding, claimIfDue } from "../sharing/alert-claims.ts";
+import { claimDelivery, claimFinding, claimIfDue, lastClaim } from "../sharing/alert-claims.ts";
 import { sinkNames } from "../sharing/rules/identity/sink-name.ts";
 import {
   countsAsPrimary,
@@ -17,7 +17,7 @@ import {
   sharedFiring,
 } from "../sharing/shared-alerts.ts";
 import type { SharedState } from "../sharing/state.ts";
-import { OF_ONE_PROCESS } from "./alert-readings.ts";
+import { alarmingMs, OF_ONE_PROCESS } from "./alert-readings.ts";
 import { claimDatedAlerts } from "./alert-record.ts";
 import type { ClientState } from "./client-state.ts";
 
@@ -35,7 +35,15 @@ export function raise(
   if (change.phase === "resolved") {
     if (inhibited.delete(name) || isRecorded) return;
   } else if (isRecorded || isLeftToStore(client, change)) return void inhibited.add(name);
-  claimFinding(client, change, sinks);
+  claimFinding(client, change, sinks.filter((sink) => !wasSent(client, change, sink)));
+}
+
+/** A process that starts during a replica's stop finds it again, however long ago its alert was sent. */
+function wasSent(client: ClientState, change: AlertChange, sink: Recipient): boolean {
+  const rule = client.settings.alerts.rules.find(({ name }) => name === change.rule);
+  const sent = lastClaim(client, change, sink);
+  if (rule === undefined || change.phase !== "firing" || sent?.phase !== "firing") return false;
+  return sent.agoMs <= (alarmingMs(client, rule) ?? -Infinity);
 }
 
 /**

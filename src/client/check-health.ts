@@ -12,7 +12,7 @@ import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { runDueProbes } from "../health/probes/monitor.ts";
 import { blockingError } from "../health/unavailable-reason.ts";
 import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
-import { measureLag } from "../sharing/shared-lag.ts";
+import { measureLag, reportLagNews } from "../sharing/shared-lag.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import { inCallerScope } from "./open-scope.ts";
@@ -118,6 +118,7 @@ async function check(
   if (!isKnown) await Promise.race([found, checks]);
   answer(await wait(scope, undefined, PATIENCE_MS, checks));
   await checks;
+  await reportLagNews(scope);
 }
 
 /** Without a coordinator, an operator's question may be all that shows a replica's stop, or its end. */
@@ -125,7 +126,7 @@ function lacksRecentLag(
   { sharedState, runtime }: ClientState,
   { member, shared }: EndpointState,
 ): boolean {
-  if (sharedState?.cached === undefined || member.role !== "replica") return false;
+  if (sharedState?.cached === undefined || member.role === "primary") return false;
   return hasStopped(member.load) || runtime.clock.now() - shared.lagAt >= STOPPED_AFTER_MS;
 }
 

@@ -38,6 +38,15 @@ export function hasLagNews(
   return load.lagMs !== undefined && isLagNews(entryOf(sharedState, id)?.lag, load.replay?.last);
 }
 
+/** Sends such a figure where no timer would: the isolate may get no further request. Never rejects. */
+export async function reportLagNews(scope: SharingScope): Promise<void> {
+  const { sharedState, endpoints, runtime } = scope.client;
+  if (sharedState === undefined || runtime.persistentIO) return;
+  if ([...endpoints.values()].some((one) => hasLagNews(sharedState, one))) {
+    await scope.client.afterRequest?.(scope);
+  }
+}
+
 /** Applies what others have measured and concluded, unless this process has seen otherwise since. */
 export function applyLag(
   client: SharingClient,
@@ -45,9 +54,10 @@ export function applyLag(
   { lag }: CachedEndpoint,
 ): void {
   const { member: { load, role }, shared } = endpoint;
-  if (lag === undefined || role !== "replica") return;
-  const now = client.runtime.clock.now();
+  if (lag === undefined) return;
   const isStop = lag.stoppedForMs !== undefined;
+  if (role !== "replica" && !(isStop && role === "unknown")) return;
+  const now = client.runtime.clock.now();
   if (lag.at > shared.lagAt) {
     // The sender of a position has judged it, and knew the intended delay. Earlier releases send none.
     recordLag(load, lag, lag.position === undefined ? endpoint.applyDelayMs : Infinity);
@@ -72,7 +82,7 @@ export function forgetIfOld(
 ): void {
   const now = client.runtime.clock.now();
   if (load.lagMs && isStillStopped(load, now)) {
-    if (role !== "replica") load.lagMs = undefined;
+    if (role !== "replica" && role !== "unknown") load.lagMs = undefined;
   } else if (now - shared.lagAt > findingsValidMs(client, sharedState)) load.lagMs = undefined;
 }
 

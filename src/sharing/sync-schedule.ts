@@ -11,7 +11,7 @@ import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
 import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
-import { hasLagNews, measureLag, unconfirmedStops } from "./shared-lag.ts";
+import { hasLagNews, measureLag, reportLagNews, unconfirmedStops } from "./shared-lag.ts";
 import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
@@ -161,7 +161,7 @@ async function syncFully(
   for (const endpoint of unconfirmedStops(client, sharedState)) {
     scope.detach(async (own) => {
       await measureLag(own, endpoint);
-      await syncIfUrgent(own);
+      await reportLagNews(own);
     });
   }
   // Only a steady process can check the endpoints for the others.
@@ -242,6 +242,7 @@ export async function syncIfDue(scope: SharingScope): Promise<void> {
   const isDue = client.runtime.coordinates === true ||
     isSyncDue(client, sharedState, client.runtime.clock.now());
   if (isDue) await syncFully(scope, sharedState, true);
+  else await reportLagNews(scope);
 }
 
 /** For an operator's question. A sync that is under way may belong to another request, so its end is polled. */

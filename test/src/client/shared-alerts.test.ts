@@ -74,6 +74,19 @@ describe.each([true, false])("a new client (timers: %s)", (background) => {
     expect(await f.shown()).toEqual([]);
   });
 
+  test("shows a second primary, until that follows the first", async () => {
+    const f = fleet(background), db = f.isolate();
+    f.a.report = () => ({ role: "primary", generation: 2 });
+    await f.use(5, db);
+    f.b.report = () => ({ role: "primary", generation: 1 });
+    await f.use(30, db);
+    expect(db.stats().alerts.firing).toContain("secondPrimary");
+    await f.clock.runUntil(db.close());
+    expect(await f.shown()).toContain("secondPrimary");
+    f.b.report = () => ({ role: "replica", timeline: 2 });
+    expect(await f.shown()).not.toContain("secondPrimary");
+  });
+
   test("shows no alert about another process", async () => {
     const f = fleet(background), alerts = above("totalConnections", 0);
     await f.use(30, f.isolate({ alerts }));

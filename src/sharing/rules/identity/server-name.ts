@@ -4,9 +4,12 @@
  * @module
  */
 
+import { digest } from "../../../model/digest.ts";
 import { declaredId, type Endpoint } from "../../../model/endpoint.ts";
 import type { ServerName } from "../../../model/shared-state.ts";
 import type { Connector, ServerAddress } from "../../../ports/connector.ts";
+
+export { digest };
 
 /** An endpoint, or one of its hosts, with the connector that has its address. */
 export interface AddressedEndpoint {
@@ -18,15 +21,6 @@ export interface AddressedEndpoint {
 const TENANT = /[.@|][^.@]*$/;
 /** The same in the startup parameter `options`, for Neon, Supavisor and CockroachDB. */
 const TENANT_OPTION = /(?<![\w.])(?:endpoint|project|reference|cluster)=\S+/;
-
-/** FNV-1a with 64 bits. Its results are stored, so it must never change. */
-export function digest(text: string): string {
-  let hash = 0xcbf29ce484222325n;
-  for (let at = 0; at < text.length; at++) {
-    hash = BigInt.asUintN(64, (hash ^ BigInt(text.charCodeAt(at))) * 0x100000001b3n);
-  }
-  return hash.toString(36);
-}
 
 function serverAt({ hosts, user = "", database, options = "", target }: ServerAddress): string {
   const places = hosts.map((host) =>

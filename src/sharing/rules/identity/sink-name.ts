@@ -5,12 +5,7 @@
  */
 
 import type { AlertSink } from "../../../ports/observer.ts";
-import { digest } from "./server-name.ts";
-
-/** 31 bits: enough to tell sinks apart, and too few to recover a token that is part of the text. */
-export function shortDigest(text: string): string {
-  return digest(text).slice(-6);
-}
+import { shortDigest } from "../../../model/digest.ts";
 
 /** The names of a client's sinks. Those that look alike, such as closures of one function, are numbered. */
 export function sinkNames(sinks: readonly AlertSink[]): readonly string[] {

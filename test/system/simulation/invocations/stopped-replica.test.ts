@@ -55,7 +55,7 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
 
     expect(await read(8)).toBe("db2");
     pausedAt = now();
-    expect(await status(16)).toEqual([["replicationStopped"], true]);
+    expect(await status(8)).toEqual([["replicationStopped"], true]);
     expect(await read(1)).toBe("db1");
     await world.runUntil(world.agenda.now + 400_000);
     expect(await read(1)).toBe("db1");
