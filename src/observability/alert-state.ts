@@ -14,8 +14,8 @@ import { sum as sumOf } from "./rules/alert-metrics.ts";
 /** A sink, with the name under which its alerts are claimed in the store. */
 export interface Recipient {
   readonly name: string;
-  /** Absent: the claim only records that the alert fires. */
-  readonly delivery?: AlertDelivery;
+  /** `undefined`: the claim only records that the alert fires. */
+  readonly delivery: AlertDelivery | undefined;
 }
 
 /** An alert that has to be claimed in the store. */

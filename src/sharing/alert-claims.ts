@@ -22,7 +22,7 @@ const CLAIM_TIMEOUT_MS = 3_000;
 const CLAIM_AGAIN_MS = 60_000;
 
 /** Its claims tell the statistics of all clients which alerts fire, with or without a sink. */
-export const STATISTICS: Recipient = { name: "statistics" };
+export const STATISTICS: Recipient = { name: "statistics", delivery: undefined };
 
 /** An alert that follows from the shared state. */
 export interface RecordedAlert {
