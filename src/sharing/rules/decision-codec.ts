@@ -7,7 +7,7 @@
  */
 
 import type { History } from "../../model/decision.ts";
-import { digest } from "./identity/server-name.ts";
+import { digest } from "../../model/digest.ts";
 import { toDecisionReason } from "./read-wire.ts";
 import type { SharedEndpoint } from "./state.ts";
 

@@ -109,7 +109,12 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   answeredAt: readNumber,
   ramp: { startedAt: [readNumber, REQUIRED], overMs: [readAmount, REQUIRED] },
   role: { role: [toRole, REQUIRED], generation: readCount, at: [readNumber, REQUIRED] },
-  lag: { lagMs: [readAmount, REQUIRED], at: [readNumber, REQUIRED] },
+  lag: {
+    lagMs: [readAmount, REQUIRED],
+    at: [readNumber, REQUIRED],
+    position: readAmount,
+    stoppedForMs: readAmount,
+  },
   removed: readFlag,
 };
 
