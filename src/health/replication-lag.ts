@@ -62,7 +62,7 @@ export function settleLag(
       at: reading.at,
       ...(lagMs > 0 && position !== undefined && { position }),
     };
-    recordLag(load, figure, endpoint.applyDelayMs);
+    recordLag(load, figure, isPrimaryDown(client) ? Infinity : endpoint.applyDelayMs);
   }
   // The next figure shows whether it has stopped.
   if (wasCurrent && (lagMs ?? 0) > PRECISION_MS && isMonitored(client, endpoint)) {
@@ -74,6 +74,13 @@ export function settleLag(
   rescore(endpoint, now);
   emitWarnings(client, endpoint);
   return true;
+}
+
+/** By the store's record. A replica then has nothing to replay, and has not stopped. */
+function isPrimaryDown({ endpoints }: HealthClient): boolean {
+  return [...endpoints.values()].some((one) =>
+    one.member.role === "primary" && one.downSince !== undefined
+  );
 }
 
 /** Whether the figure is worth a question to the primary: an idle client would log in for it. */

@@ -21,6 +21,7 @@ import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { proposedDecisions } from "./decisions.ts";
 import { withAge } from "./rules/snapshot.ts";
 import type { Member } from "../model/topology.ts";
+import { isInDoubt } from "../topology/rules/lineage.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isProber } from "./monitor-lease.ts";
 
@@ -85,7 +86,7 @@ function endpointReportOf(
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
     ...followedBy(member, decidedAt),
-    ...(isBarred(role) && member.said &&
+    ...(isBarred(role) && !isInDoubt(client.topology, member) && member.said &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...(knowsRole && {
       role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },

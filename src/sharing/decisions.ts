@@ -14,7 +14,13 @@ import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { CachedSnapshot } from "./rules/merge.ts";
 import { hasRejoined } from "./rules/record-decision.ts";
-import { type DecisionRecord, isSamePrimary, recordIn, takeOver } from "./rules/take-over.ts";
+import {
+  type DecisionRecord,
+  isSamePrimary,
+  recordIn,
+  takeOver,
+  withOutdated,
+} from "./rules/take-over.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 
 /** Applies the snapshot's record, unless the client knows it or a later one. */
@@ -32,8 +38,8 @@ export function applyDecisions(
   // A client that alone was cut off from the primary goes back to it.
   const isRefuted = seenByOthers?.primaryUntil !== undefined &&
     before.decision?.id !== record.primary?.id;
-  const topology = isNew || isRefuted ? takeOver(seen, record, settings.recovery) : seen;
-  updateTopology(client, { type: "recorded", topology });
+  const taken = isNew || isRefuted ? takeOver(seen, record, settings.recovery) : seen;
+  updateTopology(client, { type: "recorded", topology: withOutdated(taken, record) });
   return record;
 }
 

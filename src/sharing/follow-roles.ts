@@ -85,10 +85,6 @@ function noteOutdated(
     declared.access !== "readOnly" && (role !== undefined || declared.host === undefined);
   const isNew = endpoint.mayBeOutdated !== true;
   endpoint.mayBeOutdated = outdated === true || isReplaced || isBarred(believed);
-  // Beside a recorded primary, its own report can show that it follows again.
-  if (outdated === true && decision !== undefined && decision.id !== id && !isBarred(believed)) {
-    updateTopology(client, { type: "hinted", id, role: "outdated" });
-  }
   // One that does not answer is left to the store's trials.
   if (isNew && endpoint.mayBeOutdated && phase === "closed" && suspectSince === undefined) {
     for (const one of client.endpoints.values()) {

@@ -13,6 +13,7 @@ import {
   recordLag,
   STOPPED_VALID_MS,
 } from "../health/rules/replication-lag.ts";
+import type { Member } from "../model/topology.ts";
 import type { LagReport } from "../model/shared-state.ts";
 import { findingsValidMs } from "./monitor-lease.ts";
 import { isLagNews, recheckAt } from "./rules/lag-record.ts";
@@ -53,10 +54,10 @@ export function applyLag(
   endpoint: SharingEndpoint,
   { lag }: CachedEndpoint,
 ): void {
-  const { member: { load, role }, shared } = endpoint;
+  const { member, member: { load, role }, shared } = endpoint;
   if (lag === undefined) return;
   const isStop = lag.stoppedForMs !== undefined;
-  if (role !== "replica" && !(isStop && role === "unknown")) return;
+  if (role !== "replica" && !(isStop && mayBeStandby(member))) return;
   const now = client.runtime.clock.now();
   if (lag.at > shared.lagAt) {
     // The sender of a position has judged it, and knew the intended delay. Earlier releases send none.
@@ -70,6 +71,12 @@ export function applyLag(
   rescore(endpoint, now);
 }
 
+/** One that is outdated or of another cluster can have stopped too. */
+function mayBeStandby({ role, claim, bar }: Member): boolean {
+  return role !== "primary" && claim === undefined &&
+    (bar === undefined || bar.reason === "foreign");
+}
+
 /** Forgets every lag that was measured too long ago. */
 export function forgetOldLag(client: SharingClient, sharedState: SharedState): void {
   for (const endpoint of client.endpoints.values()) forgetIfOld(client, sharedState, endpoint);
@@ -78,11 +85,11 @@ export function forgetOldLag(client: SharingClient, sharedState: SharedState): v
 export function forgetIfOld(
   client: SharingClient,
   sharedState: SharedState,
-  { member: { load, role }, shared }: SharingEndpoint,
+  { member, member: { load }, shared }: SharingEndpoint,
 ): void {
   const now = client.runtime.clock.now();
   if (load.lagMs && isStillStopped(load, now)) {
-    if (role !== "replica" && role !== "unknown") load.lagMs = undefined;
+    if (!mayBeStandby(member)) load.lagMs = undefined;
   } else if (now - shared.lagAt > findingsValidMs(client, sharedState)) load.lagMs = undefined;
 }
 

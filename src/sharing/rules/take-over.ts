@@ -15,7 +15,7 @@ import {
   type PrimaryDecision,
 } from "../../model/decision.ts";
 import type { Member, StandIn, Topology } from "../../model/topology.ts";
-import { isBehind } from "../../topology/rules/lineage.ts";
+import { isBehind, isInDoubt } from "../../topology/rules/lineage.ts";
 import {
   areRivals,
   findMember,
@@ -82,6 +82,20 @@ export function takeOver(
   const barred = withBars(topology, record);
   // Only the server's report shows whether it has all writes.
   return policy.onHistoryChange === "refuse" ? barred : withPrimary(barred, primary);
+}
+
+/** A replica that another client has found outdated gets no reads until it has shown that it follows the primary. */
+export function withOutdated(topology: Topology, { entries }: DecisionRecord): Topology {
+  const { decision } = topology;
+  return withMembers(topology, (m) => {
+    const { id } = m.endpoint;
+    if (decision === undefined || decision.id === id) return m;
+    if (m.role !== "replica" && m.role !== "unknown") return m;
+    const isMarked = entries.some((one) => one.id === id && one.outdated === true);
+    return isMarked && (m.said === undefined || isInDoubt(topology, m))
+      ? { ...m, role: "outdated" }
+      : m;
+  });
 }
 
 /** Whether both decisions are for one server, perhaps at two addresses. */

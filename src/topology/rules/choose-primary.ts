@@ -47,6 +47,7 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   if (isSame && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;
+  if (isSame && !hasLost(newer) && wasSeenThroughout({ older: newer, newer: older })) return newer;
   const reported = chosenByReports(rivals);
   const isSeen = wasSeenThroughout(rivals);
   const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
@@ -69,7 +70,7 @@ function chosenBesideCopy(rivals: Rivals): Member | undefined {
 }
 
 /** Whether the older one answered this client from before the promotion until after it. */
-function wasSeenThroughout({ older, newer }: Rivals): boolean {
+function wasSeenThroughout({ older, newer }: Pick<Rivals, "older" | "newer">): boolean {
   const { since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
   const { busySince = Infinity, busyUntil = 0 } = older.load;

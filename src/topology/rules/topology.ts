@@ -93,7 +93,7 @@ export type TopologyEvent =
   /** A handshake or a status message reported a role. */
   | { readonly type: "told"; readonly id: string; readonly role: Role }
   /** Other processes report its role: worth as much as a declaration. `unknown`: they contradict each other. */
-  | { readonly type: "hinted"; readonly id: string; readonly role: Member["role"] }
+  | { readonly type: "hinted"; readonly id: string; readonly role: Role | "unknown" }
   /** The store's record was taken over (`sharing/rules/take-over.ts`). */
   | { readonly type: "recorded"; readonly topology: Topology }
   /** An operator switched the roles. */
@@ -307,7 +307,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
  * no generation: a wrong one would make the true primary an outdated one, on all processes and for
  * good. The endpoint's first report corrects it.
  */
-function applyHint(topology: Topology, id: string, role: Member["role"]): Topology {
+function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topology {
   const member = findMember(topology, id);
   if (member === undefined || member.confirmedAt !== undefined) return topology;
   if (role !== "primary") return replaceMember(topology, { ...member, role });
