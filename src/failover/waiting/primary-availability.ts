@@ -95,11 +95,12 @@ export function outageOf(client: FailoverClient, endpoint: HealthEndpoint): Outa
   return outage;
 }
 
-/** The primary, if it is available and takes writes. */
+/** The primary, if it has answered and takes writes. A shared circuit's turn to try it is no answer: a probe takes that. */
 export function availablePrimary(client: FailoverClient): HealthEndpoint | undefined {
   for (const endpoint of client.endpoints.values()) {
     if (
-      isKnownPrimary(endpoint) && !isRefusing(client, endpoint) && isAvailable(client, endpoint)
+      isKnownPrimary(endpoint) && !isRefusing(client, endpoint) && hasAnswered(client, endpoint) &&
+      isAvailable(client, endpoint)
     ) {
       return endpoint;
     }

@@ -17,6 +17,7 @@ import { DISCOVERY, FAILOVER } from "../rules/wait-policies.ts";
 import {
   availablePrimary,
   hasAnswered,
+  isAvailable,
   isKnownPrimary,
   isLeftToStore,
   primaryPolicy,
@@ -192,7 +193,7 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
   const { searchingSince, forPrimary, others } = client.waitQueue;
   const isWaitedFor = forPrimary.size + others.size > 0;
   const all = [...client.endpoints.values()].filter((endpoint) =>
-    !endpoint.member.draining && (!isLeftToStore(client, endpoint) || isInTurn(client)) &&
+    !endpoint.member.draining && (!isLeftToStore(client, endpoint) || isInTurn(client, endpoint)) &&
     // A database that scales to zero is woken only for a call that waits.
     (isWaitedFor || describeNow(client, endpoint).sleep === undefined)
   );
@@ -219,9 +220,13 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
   );
 }
 
-/** All processes together probe as often as they may sync with the store: a small fleet in every round. */
-function isInTurn({ sharedState, runtime }: FailoverClient): boolean {
-  return runtime.random() * (sharedState?.cached?.spreadMs ?? 0) < ROUND_MS;
+/**
+ * All processes together probe as often as they may sync with the store: a small fleet in every round. So does the one that
+ * has the trial of the primary's circuit.
+ */
+function isInTurn(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
+  if (isKnownPrimary(endpoint) && isAvailable(client, endpoint)) return true;
+  return client.runtime.random() * (client.sharedState?.cached?.spreadMs ?? 0) < ROUND_MS;
 }
 
 /** An endpoint has answered, or has become the primary: calls that it can serve are admitted. */

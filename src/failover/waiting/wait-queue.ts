@@ -18,7 +18,14 @@ import type {
 } from "../state.ts";
 import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
-import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
+import {
+  availablePrimary,
+  hasAnswered,
+  isAvailable,
+  isKnownPrimary,
+  primaryPolicy,
+  readerFor,
+} from "./primary-availability.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
 import { endpointsOf } from "../../topology/find-endpoints.ts";
@@ -58,7 +65,8 @@ export function applyBufferingEvent(client: FailoverClient, event: BufferingEven
   if (phase === "idle") reportEnded(client, now - before.since);
 }
 
-function reportEnded({ waitQueue, requestWatchdog, bus }: FailoverClient, elapsedMs: number): void {
+function reportEnded(client: FailoverClient, elapsedMs: number): void {
+  const { waitQueue, requestWatchdog, bus, endpoints } = client;
   const { counts, buffer, atBegin } = waitQueue;
   // Without background timers only waiting calls search for the primary, and none is left.
   if (requestWatchdog !== undefined) waitQueue.searchingSince = undefined;
@@ -68,7 +76,9 @@ function reportEnded({ waitQueue, requestWatchdog, bus }: FailoverClient, elapse
   bus.emit({
     type: "buffer",
     phase: "ended",
-    found: buffer.noneBefore === undefined,
+    // Calls are also admitted to fail, when no primary is expected any more.
+    found: buffer.noneBefore === undefined &&
+      [...endpoints.values()].some((one) => isKnownPrimary(one) && hasAnswered(client, one)),
     admitted: counts.admitted - atBegin.admitted,
     refused: counts.refused - atBegin.refused,
     // Calls that still wait will not be admitted.
