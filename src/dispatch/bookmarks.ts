@@ -7,7 +7,13 @@
 
 import { forCaller } from "../async/caller-stack.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
-import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
+import {
+  checkBookmark,
+  isUndecided,
+  OlderPrimaryError,
+  verify,
+  writtenBy,
+} from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
 import { type Call, timeoutOf } from "../call/prepare-operation.ts";
 import { startBackgroundTasks } from "../client/background-tasks.ts";
@@ -212,7 +218,8 @@ export class Bookmarks {
         return await this.within({ timeoutMs: waits === 0 ? timeoutMs : left(), signal }, ask());
       } catch (error) {
         // A primary that is older than the caller's bookmark is sent nothing.
-        const isOlder = !this.isReady && availablePrimary(scope.client) !== undefined;
+        const isOlder = error instanceof OlderPrimaryError &&
+          availablePrimary(scope.client) !== undefined;
         if (!(error instanceof UnavailableError) || isOlder || waits === MAX_WAITS) throw error;
         // A call, so that it waits by the same options and in the same queue as the others.
         const call = {

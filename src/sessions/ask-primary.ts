@@ -7,6 +7,7 @@
 import type { ReplicationPosition } from "../model/replication-position.ts";
 import { generationOf } from "../model/topology.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
+import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import { learnTimelines } from "./replica-timeline.ts";
 import { silenceMs } from "../health/probes/probe-connection.ts";
 import type { Lease, Waiter } from "../pool/lease.ts";
@@ -18,10 +19,13 @@ import {
 } from "../topology/replication-positions.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
-import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
+import type { NoPosition, PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { FailoverEndpoint } from "../failover/state.ts";
-import { requestCheck } from "../health/probes/requests.ts";
+import { REPLACEMENT_CHECK_MS } from "../call/replaced-primary.ts";
+import { isCold } from "../pool/rules/permits.ts";
+import { describeNow } from "../health/server-description.ts";
+import { requestCheck, requestSuccessor } from "../health/probes/requests.ts";
 
 /** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
 const MAX_PASSED = 8;
@@ -44,10 +48,15 @@ export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
   });
 }
 
+/** Whether no primary has answered the question. */
+export function lacksPrimary(told: PositionAnswer): told is NoPosition {
+  return told === "unreachable" || told === "noPrimary";
+}
+
 /** As `askPrimary`. If none answers, the primary is searched for and asked once more. */
 export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer> {
   const told = await askPrimary(scope);
-  if (told !== "unreachable") return told;
+  if (!lacksPrimary(told)) return told;
   await searchPrimary(scope);
   return await askPrimary(scope);
 }
@@ -72,7 +81,7 @@ export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
 
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const endpoint = presumedPrimary(scope.client);
-  if (endpoint === undefined || scope.over) return "unreachable";
+  if (endpoint === undefined || scope.over) return "noPrimary";
   if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
   const { clock } = scope.runtime;
   try {
@@ -120,7 +129,7 @@ export function notePrimary(
   if (!isPrimary || (topology.generations === true && place.timeline !== generationOf(topology))) {
     scope.keep(requestCheck(scope, endpoint));
   }
-  if (!isPrimary) return "unreachable";
+  if (!isPrimary) return "noPrimary";
   // A restored copy may go on with the same timeline, from an earlier position.
   const isSetBack = primary?.timeline === place.timeline && primary.server !== place.server &&
     primary.position > place.position;
@@ -154,7 +163,7 @@ function recordPrimary(client: SessionClient, place: ReplicationPosition): void 
 
 /**
  * Stays in the pool's queue for as long as that moves, as calls do, and the endpoint is the primary. `undefined`: it got
- * no connection.
+ * no connection. While the first login gets no reply, the other endpoints are asked whether they were promoted.
  */
 async function takeLease(
   scope: SessionScope,
@@ -168,12 +177,25 @@ async function takeLease(
     const idle = pool.acquire(waiter, scope.runtime.clock.now());
     if (idle !== undefined) waiter.granted(idle);
   });
-  for (;;) {
+  const { pool: { acquireTimeoutMs }, probe: { doubtAfterMs } } = scope.client.settings;
+  const lookMs = Math.min(REPLACEMENT_CHECK_MS, acquireTimeoutMs);
+  let stalledMs = 0;
+  let isSilent = false;
+  while (stalledMs < acquireTimeoutMs) {
     const served = pool.counts.waited;
-    const end = await wait(scope, undefined, scope.client.settings.pool.acquireTimeoutMs, answered);
+    const end = await wait(scope, undefined, lookMs, answered);
     if (lease !== undefined) return lease;
-    if (end !== "late" || pool.counts.waited === served || !isWriter(endpoint.member)) break;
+    if (end !== "late" || !isWriter(endpoint.member)) break;
+    stalledMs = pool.counts.waited === served ? stalledMs + lookMs : 0;
+    const quietMs = Math.min(stalledMs, scope.runtime.clock.now() - pool.progressAt);
+    isSilent = isCold(pool.permits) && quietMs >= doubtAfterMs &&
+      describeNow(scope.client, endpoint).sleep !== "mayBeAsleep";
+    if (isSilent) requestSuccessor(scope, endpoint, doubtAfterMs);
   }
   pool.forget(waiter);
+  // As after a call's own login to a silent primary: the next call must not begin with another one.
+  if (isSilent && !scope.over && isWriter(endpoint.member)) {
+    beginPrimarySearch(scope.client, endpoint);
+  }
   return undefined;
 }

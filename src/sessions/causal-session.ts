@@ -14,7 +14,7 @@ import { type Bookmark, later } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import { isWriter } from "../topology/replication-positions.ts";
 import type { ClusterHistory } from "../topology/state.ts";
-import { askAnyPrimary, askPrimary, presumedPrimary } from "./ask-primary.ts";
+import { askAnyPrimary, askPrimary, lacksPrimary, presumedPrimary } from "./ask-primary.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
@@ -173,7 +173,7 @@ export class OwnWrites {
     if (question?.upTo === this.#written && question.scope === this.#scope()) await question.answer;
     this.#followCluster();
     const mustAsk = this.#covered !== this.#written && !this.#hasNoPositions;
-    if (mustAsk && (await this.#updateBookmark(askAnyPrimary)) === "unreachable") {
+    if (mustAsk && lacksPrimary(await this.#updateBookmark(askAnyPrimary))) {
       throw new UnavailableError(`No bookmark could be taken, ${NO_PRIMARY}`);
     }
     return this.#bookmark;
@@ -185,7 +185,7 @@ export class OwnWrites {
     const isCovered = this.#covered === this.#written;
     const primary =
       await (isCovered ? askAnyPrimary(this.#scope()) : this.#updateBookmark(askAnyPrimary));
-    if (primary === "unreachable") {
+    if (lacksPrimary(primary)) {
       throw new UnavailableError(`The session's writes could not be checked, ${NO_PRIMARY}`);
     }
     this.#followCluster();
@@ -274,7 +274,7 @@ export class OwnWrites {
       if (told === "untold") {
         this.#hasNoPositions = true;
         this.#pinnedUntil = Math.max(this.#pinnedUntil, this.#writtenAt + this.#pinMs);
-      } else if (told !== "unreachable") {
+      } else if (typeof told === "object") {
         this.take(told, writtenAt);
         if (shared && count >= (shared.covered?.count ?? 0)) {
           shared.covered = { count, bookmark: told };

@@ -10,9 +10,12 @@ import { BookmarkError, UnavailableError } from "../errors.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Signer } from "../ports/signer.ts";
 import { hasNoPosition } from "../topology/replication-positions.ts";
-import { askPrimary, logInToPrimary } from "./ask-primary.ts";
+import { askPrimary, lacksPrimary, logInToPrimary } from "./ask-primary.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import type { SessionScope } from "./state.ts";
+
+/** The primary has answered, and is older than the bookmark. */
+export class OlderPrimaryError extends UnavailableError {}
 
 /** Throws a `BookmarkError` unless one of the signers made the signature. Every signer is always asked. */
 export async function verify(
@@ -41,7 +44,8 @@ export function isUndecided(scope: SessionScope, bookmark: Bookmark): boolean {
 /**
  * Resolves to whether the primary reports positions. Throws a `BookmarkError` if the bookmark is of another database or of
  * a former cluster, and an `UnavailableError` while only an older primary is found: that may be an old primary that came
- * back, and the session must neither write to it nor read from it.
+ * back, and the session must neither write to it nor read from it. Also throws one if the primary does not answer: the caller
+ * then waits for a primary as every call does.
  */
 export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
   if (isCurrent(scope, bookmark)) return true;
@@ -50,7 +54,7 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   if (isCurrent(scope, bookmark)) return true;
   // Another process may have seen an upgrade or a failover first.
   let told = isReachable ? await askPrimary(scope) : "unreachable";
-  if (told === "unreachable" || (told !== "untold" && isUndecided(scope, bookmark))) {
+  if (told === "noPrimary" || (typeof told === "object" && isUndecided(scope, bookmark))) {
     await searchPrimary(scope);
     // The search ends soon after an old primary has answered, and the new one may be farther away.
     const { probes } = scope.pending;
@@ -68,10 +72,14 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   if (told === "untold") return false;
   const { timeline } = scope.client.replicationPositions.history;
   if (isCurrent(scope, bookmark)) return true;
-  throw new UnavailableError(
-    told === "unreachable"
-      ? "No primary answered, so the bookmark could not be checked: nothing is read or written"
-      : `The bookmark is from a newer primary (${bookmark.timeline}) than the current one (${timeline}): nothing is read or written there`,
+  if (lacksPrimary(told)) {
+    throw new UnavailableError(
+      "No primary answered, so the bookmark could not be checked: nothing is read or written",
+      { kind: "unavailable" },
+    );
+  }
+  throw new OlderPrimaryError(
+    `The bookmark is from a newer primary (${bookmark.timeline}) than the current one (${timeline}): nothing is read or written there`,
     { kind: "unavailable" },
   );
 }

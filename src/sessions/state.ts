@@ -53,8 +53,11 @@ export interface SessionOperation extends FailoverOperation {
   readonly scope: SessionScope;
 }
 
-/** The position; or `untold`, if the database reports none; or `unreachable`, if no primary answered. */
-export type PositionAnswer = ReplicationPosition | "untold" | "unreachable";
+/** `unreachable`: the primary did not answer. `noPrimary`: none is known, or the server that answered is none. */
+export type NoPosition = "unreachable" | "noPrimary";
+
+/** The position; or `untold`, if the database reports none; or why no primary has told it. */
+export type PositionAnswer = ReplicationPosition | "untold" | NoPosition;
 
 /** The running question and the next one. Sessions share them, where they may wait for the same promise. */
 export interface PositionQuestions {

@@ -20,6 +20,11 @@ export interface Stream {
 /** A stage whose servers tell where they stand; each write moves the primary on by one, the replicas by hand. */
 export function placed(options: StageOptions = {}): Stage & { readonly stream: Stream } {
   const s = stage({ readPreference: "secondary", ...options });
+  return { ...s, stream: reportPositions(s) };
+}
+
+/** Makes the servers of any stage report their positions. */
+export function reportPositions(s: Pick<Stage, "a" | "b" | "c">): Stream {
   const stream: Stream = { end: 100n, seen: new Map(), timeline: 1, system: SYSTEM };
   for (const [index, one] of [s.a, s.b, s.c].entries()) {
     const usual = one.answer;
@@ -37,7 +42,7 @@ export function placed(options: StageOptions = {}): Stage & { readonly stream: S
       position: seenBy(one),
     });
   }
-  return { ...s, stream };
+  return stream;
 }
 
 /** Where a read of this session runs. */
