@@ -34,7 +34,6 @@ export function statusText(
 ): string {
   const { endpoints, alerts, sharing } = stats;
   const hosts = serversOf(stats).filter((one) => !endpoints.includes(one));
-  const rows = [HEADINGS.map(headingOf), ...[...endpoints, ...hosts].map(rowOf)];
   const changes = changeRows(stats).slice(0, maxChanges);
   const isUnread = sharing !== undefined && sharing.state !== "fresh";
   return [
@@ -42,12 +41,28 @@ export function statusText(
     colourise(escapeControls(sourceOf(stats)), isUnread ? "yellow" : "dim", terminal),
     ...alerts.firing.map((rule) => colourise(`Alert: ${escapeControls(rule)}`, "red", terminal)),
     "",
-    table(rows, terminal),
+    serverTable([...endpoints, ...hosts], terminal),
     colourise("Calls, latency and pool are of the process that answered.", "dim", terminal),
     ...changes.length > 0
       ? ["", table([CHANGE_HEADINGS.map(headingOf), ...changes], terminal)]
       : [],
   ].join("\n");
+}
+
+/** Addresses that would push the reasons off the screen are listed below the table. */
+function serverTable(servers: readonly EndpointStats[], terminal: Terminal): string {
+  const rows = [HEADINGS.map(headingOf), ...servers.map(rowOf)];
+  if (servers.every(({ address }) => address === undefined)) return table(rows, terminal);
+  const cellOf = ({ address = "-" }: EndpointStats): TableCell => ({ text: address });
+  const column = HEADINGS.indexOf("why");
+  const wide = [
+    HEADINGS.toSpliced(column, 0, "address").map(headingOf),
+    ...servers.map((server) => rowOf(server).toSpliced(column, 0, cellOf(server))),
+  ];
+  const lines = table(wide, { ...terminal, width: Infinity, hasColours: false }).split("\n");
+  if (lines.every(({ length }) => length <= terminal.width)) return table(wide, terminal);
+  const addresses = servers.map((server) => [{ text: server.id }, cellOf(server)]);
+  return `${table(rows, terminal)}\n\n${table(addresses, terminal)}`;
 }
 
 function changeRows(stats: StatsResponse): readonly (readonly TableCell[])[] {
@@ -107,12 +122,17 @@ function rowOf(endpoint: EndpointStats): readonly TableCell[] {
     number(rounded(endpoint.score)),
     number(rounded(endpoint.perSecond)),
     number(endpoint.p95Ms > 0 ? milliseconds(endpoint.p95Ms) : "-"),
-    number(endpoint.lagMs === undefined ? "-" : milliseconds(endpoint.lagMs)),
+    number(lagOf(endpoint)),
     number(`${endpoint.pool.inUse}/${endpoint.pool.limit ?? "∞"}`),
     ...(endpoint.because.length === 0
       ? []
       : [{ text: endpoint.because.join("; "), colour: "dim" } as const]),
   ];
+}
+
+function lagOf({ role, lagMs }: EndpointStats): string {
+  if (lagMs !== undefined) return milliseconds(lagMs);
+  return role === "replica" ? "unknown" : "-";
 }
 
 /** The label in the STATE column. If several labels apply, the most important wins. */

@@ -48,6 +48,7 @@ export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps)
       <div class="name">
         <h3>{endpoint.id}</h3>
         <p>{[endpoint.role, ...labelsOf(endpoint)].join(" · ")}</p>
+        {endpoint.address !== undefined && <p class="address">{endpoint.address}</p>}
       </div>
       <dl>
         <Fact name="State" of="state">
@@ -56,6 +57,13 @@ export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps)
         </Fact>
         <Fact name="Score" of="score">
           <strong>{whole(endpoint.score)}</strong>
+          <meter
+            max={100}
+            low={POOR_SCORE}
+            optimum={100}
+            value={endpoint.score}
+            aria-hidden="true"
+          />
         </Fact>
         <Fact name="Queries per second" of="rate">
           {trend("perSecond")}

@@ -25,12 +25,15 @@ const MIN_AXIS_MAX = 5;
 export function Trend({ state, lines, top }: TrendProps): JSX.Element {
   const x = (at: number): number => WIDTH * (1 - (state.at - at) / spanOf(state));
   const y = (value: number): number => HEIGHT - 1 - (HEIGHT - 3) * value / top;
-  const pathOf = (read: Series): string =>
-    state.samples.map((sample, index) => {
-      const [before, value] = [state.samples[index - 1], read(sample)];
-      const command = before && read(before) !== undefined ? "L" : "M";
-      return value === undefined ? "" : `${command}${x(sample.at)} ${y(value)}`;
-    }).join("");
+  const curveOf = (points: readonly Point[]): JSX.Element => {
+    const line = `M${points.map(({ at, value }) => `${x(at)} ${y(value)}`).join("L")}`;
+    return (
+      <>
+        <path class="area" d={`${line}V${HEIGHT}H${x(points[0]?.at ?? state.at)}Z`} />
+        <path d={line} />
+      </>
+    );
+  };
   return (
     <svg
       class="trend"
@@ -38,9 +41,25 @@ export function Trend({ state, lines, top }: TrendProps): JSX.Element {
       preserveAspectRatio="none"
       aria-hidden="true"
     >
-      {lines.map((read) => <path d={pathOf(read)} />)}
+      {lines.map((read) => <g>{segmentsOf(state.samples, read).map(curveOf)}</g>)}
     </svg>
   );
+}
+
+interface Point {
+  readonly at: number;
+  readonly value: number;
+}
+
+/** Splits a series at its gaps. */
+function segmentsOf(samples: readonly ChartSample[], read: Series): Point[][] {
+  const segments: Point[][] = [[]];
+  for (const sample of samples) {
+    const value = read(sample);
+    if (value === undefined) segments.push([]);
+    else segments.at(-1)?.push({ at: sample.at, value });
+  }
+  return segments.filter(({ length }) => length > 0);
 }
 
 export function TimeAxis({ spanMs }: { spanMs: number }): JSX.Element {

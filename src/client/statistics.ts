@@ -14,6 +14,7 @@ import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { EndpointStats, Stats, TotalStats } from "./stats-types.ts";
+import { addressOf } from "../outcomes/address.ts";
 import { statusOf } from "../health/server-status.ts";
 
 /** Reads all statistics. */
@@ -68,8 +69,10 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
   const { endpoint: declared, load } = member;
   const { settings } = client;
   const status = statusOf(client, endpoint, now);
+  const address = declared.host?.name ?? addressOf(endpoint.connector);
   return {
     id: declared.host?.name ?? endpoint.id,
+    ...(address !== undefined && { address }),
     access: declared.access,
     weight: declared.weight,
     tags: declared.tags,
@@ -83,7 +86,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     latencyMs: load.latencyMs,
     ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },
-    lagMs: load.lagMs,
+    lagMs: status.health === "down" ? undefined : load.lagMs,
     connectionsUsed: vitals.connectionsUsed,
     connectionsMax: vitals.connectionsMax,
     pool: endpoint.pool.stats(),

@@ -18,6 +18,8 @@ import type { AlertStats } from "../observability/alert-state.ts";
 export interface EndpointStats {
   /** The endpoint's id. */
   readonly id: string;
+  /** The server's `host:port`, or a Hyperdrive binding's name, such as `env.DB`. Absent if the connector names neither. */
+  readonly address?: string;
   /** The endpoint's current role, as far as the client knows. */
   readonly role: ObservedRole;
   /** Whether the endpoint may serve reads, writes or both. */
@@ -80,7 +82,7 @@ export interface EndpointStats {
    * ten times the usual at most, so a single statement that waits for a lock changes little.
    */
   readonly slowness: number;
-  /** The replication lag when last measured; `undefined`: not known, or a primary. */
+  /** The replication lag when last measured; `undefined`: not known, down, or a primary. */
   readonly lagMs: number | undefined;
   /** The server's open connections when last measured, including those of other clients. */
   readonly connectionsUsed: number | undefined;

@@ -1,5 +1,6 @@
 /**
- * The address of an endpoint in the message of an error. `adapters/wire/problem-of.ts` removes it by its form.
+ * The address of an endpoint in the statistics, and in the message of an error, from which
+ * `adapters/wire/problem-of.ts` removes it by its form.
  *
  * @module
  */
@@ -18,6 +19,11 @@ export function atAddress(
   const all = [...new Set(urls.map(hostAndPort))];
   const isShown = all.length > 0 && !all.some((one) => endpoint?.id.includes(one));
   return isShown ? ` at ${all.join().replaceAll(" ", "%20")}` : "";
+}
+
+/** The server's `host:port`, or the name of its binding. In an invalid URL, a part of the password may pass for the host. */
+export function addressOf({ serverAddress, problems = [] }: Connector): string | undefined {
+  return problems.length > 0 ? undefined : serverAddress?.hosts.map(hostAndPort).join();
 }
 
 function hostAndPort(address: string): string {

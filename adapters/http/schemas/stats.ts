@@ -21,6 +21,7 @@ const ENDPOINT = {
 /** The schema of `EndpointStats`. */
 export const endpointStatsSchema: z.ZodType = z.looseObject({
   id: z.string(),
+  address: z.string().optional(),
   role: z.string(),
   circuit: z.enum(["closed", "open", "halfOpen", "isolated"]),
   health: z.enum(["alive", "suspect", "down"]),

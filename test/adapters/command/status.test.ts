@@ -51,3 +51,12 @@ test("status, the headline, the metrics and /ready agree on disputed primaries",
   expect([ready.status, sharing]).toEqual([503, { state: "fresh", ageMs: 250 }]);
   expect(reason).toMatch(/^Writes are refused/);
 });
+
+test("shows addresses in a column, or below a table that they would cut off", async () => {
+  const address = "ep-quiet-sun-123456.eu-central-1.aws.neon.tech:5432";
+  const stats = await fullStats({ address, because: ["slow"] });
+  expect(statusText(stats, PIPE)).toContain(`${address}  slow`);
+  const narrow = statusText(stats, { ...PIPE, width: 90 });
+  expect(narrow).toMatch(/ slow$/m);
+  expect(narrow).toContain(`\na  ${address}\n`);
+});

@@ -64,6 +64,19 @@ describe("a new client's statistics", () => {
     },
   );
 
+  test("have no lag for a dead replica, as a warm client's, until it is back", async () => {
+    const f = fleet(), db = f.client();
+    const lagsOf = async (client?: Holdfast) =>
+      (await f.shown(client)).endpoints.slice(1).map(({ lagMs }) => lagMs);
+    await f.use(5, db);
+    f.b.die();
+    await f.use(20, db);
+    expect([await lagsOf(db), await lagsOf()]).toEqual([[undefined, 0], [undefined, 0]]);
+    f.b.revive();
+    await f.use(60, db);
+    expect(await lagsOf(db)).toEqual([0, 0]);
+  });
+
   test("keep the lag from the store where no timer measures it", async () => {
     const stage = sharedStage({ persistentIO: false }), { store, clock } = stage;
     store.hear("other", { id: "b", lag: { lagMs: 7_000, agoMs: 0 } });

@@ -112,7 +112,7 @@ describe("a failed connect names host and port", () => {
     });
     const body = await response.text();
     expect(body).toContain("refused the connection");
-    expect(body + JSON.stringify(db.stats())).not.toContain("127.0.0.1");
+    expect(body).not.toContain("127.0.0.1");
   });
 });
 
