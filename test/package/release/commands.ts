@@ -42,6 +42,8 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run test:platforms -- --update",
   "npm run test:fleet -- --event frozen --setup node-redis --distance near",
   "npm run test:fleet -- --event lagging --setup readme",
+  "npm run test:fleet -- --event wal-archiver --screenshots",
+  "npm run test:fleet -- --measure --update --setup workerd --distance near",
   "npm run test:operator",
   "npm run test:quota -- --minutes 1",
   "npm run test:incidents -- --incident sequelize",

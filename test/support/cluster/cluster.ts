@@ -11,7 +11,7 @@ import { claim, removeFolder, sweep } from "./leftovers.ts";
 import { ClusterNode } from "./node.ts";
 import { identity, makeFolder } from "./place.ts";
 import { defaultPrivilegesSql, ORDINARY } from "./roles.ts";
-import { BASE_SETTINGS, type Settings } from "./settings.ts";
+import { baseSettings, type Settings } from "./settings.ts";
 import { until } from "./wait.ts";
 
 /** How a cluster is built. */
@@ -202,7 +202,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
         user,
         password,
         database,
-        settings: { ...BASE_SETTINGS, ...settings },
+        settings: { ...baseSettings(), ...settings },
       })
     );
     const cluster = new Cluster(folder, nodes, synchronous && nodes.length > 1, user);

@@ -13,7 +13,7 @@ export type Settings = Readonly<Record<string, string>>;
  * Fast to start, small, and durable against killed processes (though not against a power cut, which
  * no test makes).
  */
-export const BASE_SETTINGS: Settings = {
+export const baseSettings = (): Settings => ({
   listen_addresses: "127.0.0.1",
   unix_socket_directories: "",
   // A standby refuses to start with less than its primary had: one explicit number for all.
@@ -39,7 +39,7 @@ export const BASE_SETTINGS: Settings = {
   wal_sender_timeout: "10s",
   wal_receiver_timeout: "10s",
   timezone: "UTC",
-};
+});
 
 function quoted(value: string): string {
   return `'${value.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;

@@ -94,6 +94,15 @@ export const EVENTS: Readonly<Record<EventName, (fleet: Fleet) => Promise<void>>
   },
 };
 
+/** The two phases whose reads are timed. */
+export async function timedPhases(fleet: Fleet): Promise<void> {
+  const [replica] = replicasOf(fleet);
+  await fleet.traffic({ name: HEALTHY }, 6);
+  replica.freeze();
+  await fleet.traffic({ name: FROZEN }, 12);
+  replica.thaw();
+}
+
 function replicasOf({ cluster }: Fleet): [ClusterNode, ClusterNode] {
   const [first, second] = cluster.replicas;
   if (first === undefined || second === undefined) throw new Error("Two replicas are needed");

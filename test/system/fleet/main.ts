@@ -4,18 +4,19 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
+import { textOf, writeOrCheck } from "../../../scripts/page-table.ts";
 import { ROOT } from "../../../scripts/step.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { chosen } from "../platforms/args.ts";
 import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
-import { EVENT_NAMES, type EventName, EVENTS } from "./events.ts";
+import { EVENT_NAMES, type EventName, EVENTS, timedPhases } from "./events.ts";
 import { play } from "./fleet.ts";
 import type { CheckedCall } from "./history.ts";
 import { faultsOf } from "./judge.ts";
 import { EVENTS as README_EVENTS } from "./readme/events.ts";
 import { runReadme } from "./readme/run.ts";
 import { type Distance, needsRedis, ROUND_TRIP_MS, type Setup, SETUPS } from "./setups.ts";
-import { detailedTable, shortTable } from "./tables.ts";
+import { detailedTable, shortTable, timesTable } from "./tables.ts";
 
 const SETUP_NAMES = [...SETUPS.map(({ name }) => name), "readme"];
 const ALL_EVENTS = [...new Set([...EVENT_NAMES, ...Object.keys(README_EVENTS)])];
@@ -34,9 +35,14 @@ Each of these selects a part, and may be repeated:
   --setup     ${SETUP_NAMES.join(", ")}
   --distance  near, far (${ROUND_TRIP_MS.far} ms for each round trip to a server or the store)
 
+Other options:
+  --screenshots  saves the dashboard in .tmp/fleet/, in the events that check \`holdfast status\`
+  --measure      plays no events, and times the reads of one set-up at a time; needs an idle machine
+  --update       with --measure: writes the table into docs/matrix.md
+
 Exits 1 if holdfast fails a read, loses or repeats a write, fails a write outside a failover, sends
-no reads to a recovered replica, or a visitor misses their own write; 2 for a wrong option;
-otherwise 0.
+no reads to a recovered replica, uses or waits for a replaced primary, or a visitor misses their
+own write; 2 for a wrong option; otherwise 0.
 `;
 
 interface Selection {
@@ -44,18 +50,34 @@ interface Selection {
   readonly setups: readonly Setup[];
   readonly distances: readonly Distance[];
   readonly readmeEvents: readonly string[];
+  readonly takesScreenshots: boolean;
+  readonly measures: boolean;
+  readonly updates: boolean;
 }
 
 /** Reads the command line. Prints the help and exits if that is asked for or an option is wrong. */
 function readSelection(): Selection {
   const names = { type: "string", multiple: true } as const;
+  const flag = { type: "boolean", default: false } as const;
   try {
     const { values } = parseArgs({
-      options: { event: names, setup: names, distance: names, help: { type: "boolean" } },
+      options: {
+        event: names,
+        setup: names,
+        distance: names,
+        screenshots: flag,
+        measure: flag,
+        update: flag,
+        help: flag,
+      },
     });
     if (values.help) {
       console.log(HELP);
       process.exit(0);
+    }
+    if (values.update && !values.measure) throw new Error("--update needs --measure");
+    if (values.measure && (values.event || values.setup?.includes("readme"))) {
+      throw new Error("--measure takes neither --event nor --setup readme");
     }
     const setups = chosen("setup", values.setup, SETUP_NAMES);
     const asked = chosen("event", values.event, ALL_EVENTS);
@@ -68,6 +90,9 @@ function readSelection(): Selection {
     return {
       events,
       readmeEvents,
+      takesScreenshots: values.screenshots,
+      measures: values.measure,
+      updates: values.update,
       setups: SETUPS.filter(({ name }) => setups.includes(name)),
       distances: chosen("distance", values.distance, ["near", "far"]),
     };
@@ -77,9 +102,13 @@ function readSelection(): Selection {
   }
 }
 
+function whyNoServers(setups: readonly Setup[]): string | undefined {
+  return whyNoCluster() ?? (setups.some(needsRedis) ? whyNoRedis() : undefined);
+}
+
 /** Prints the tables and returns the faults. Progress goes to stderr. */
 async function run({ events, setups, distances }: Selection): Promise<string[]> {
-  const missing = whyNoCluster() ?? (setups.some(needsRedis) ? whyNoRedis() : undefined);
+  const missing = whyNoServers(setups);
   if (missing !== undefined) return [missing];
   const calls: CheckedCall[] = [];
   const unfinished: string[] = [];
@@ -99,10 +128,34 @@ async function run({ events, setups, distances }: Selection): Promise<string[]> 
   return [...unfinished, ...faultsOf(calls)];
 }
 
+/** Times one set-up after the other: together they would measure the load of each other's starts. */
+async function measure({ setups, distances, updates }: Selection): Promise<string[]> {
+  const missing = whyNoServers(setups);
+  if (missing !== undefined) return [missing];
+  const calls: CheckedCall[] = [];
+  const unfinished: string[] = [];
+  for (const setup of setups) {
+    for (const distance of distances) {
+      console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${setup.name}, ${distance}`);
+      try {
+        calls.push(...await play(timedPhases, { setups: [setup], distance }));
+      } catch (error) {
+        unfinished.push(`${setup.name}, ${distance} did not finish: ${String(error)}`);
+      }
+    }
+  }
+  const table = timesTable(calls);
+  console.log(`\n${detailedTable(calls)}\n\n${textOf(table)}\n`);
+  if (updates) writeOrCheck(table);
+  return [...unfinished, ...faultsOf(calls)];
+}
+
 const selection = readSelection();
-const faults = [
+const faults = selection.measures ? await measure(selection) : [
   ...selection.events.length > 0 ? await run(selection) : [],
-  ...selection.readmeEvents.length > 0 ? await runReadme(selection.readmeEvents) : [],
+  ...selection.readmeEvents.length > 0
+    ? await runReadme(selection.readmeEvents, selection.takesScreenshots)
+    : [],
 ];
 console.log(faults.map((fault) => `FAULT  ${fault}`).join("\n") || "No fault.");
 process.exitCode = faults.length === 0 ? 0 : 1;

@@ -1,7 +1,7 @@
 /** The results as Markdown. */
 
 import { mean } from "../../../bench/figure.ts";
-import { textOf } from "../../../scripts/page-table.ts";
+import { type PageTable, textOf } from "../../../scripts/page-table.ts";
 import type { StoreName } from "./clients/invocation.ts";
 import { FROZEN, HEALTHY } from "./events.ts";
 import {
@@ -47,10 +47,31 @@ export function shortTable(calls: readonly CheckedCall[]): string {
   const rows = [...new Set(SETUPS.map(clientOf))].flatMap((client) => {
     const own = calls.filter(({ setup }) => clientOf(setup) === client);
     if (own.length === 0) return [];
-    return [[client, ...countsOf(own), slowdownOf(own, "near"), slowdownOf(own, "far")]];
+    return [[client, ...countsOf(own)]];
+  });
+  return textOf({ head: ["One call per client", ...COUNTS], rows });
+}
+
+/** One row for each set-up, which has to have run alone. */
+export function timesTable(calls: readonly CheckedCall[]): PageTable {
+  const rows = SETUPS.flatMap((setup) => {
+    const own = calls.filter((call) => call.setup === setup);
+    if (own.length === 0) return [];
+    return [[
+      `\`${setup.name}\``,
+      clientOf(setup),
+      slowdownOf(own, "near"),
+      slowdownOf(own, "far"),
+    ]];
   });
   const times = ["Mean read: healthy → a replica frozen", `The same, ${ROUND_TRIP_MS.far} ms away`];
-  return textOf({ head: ["One call per client", ...COUNTS, ...times], rows });
+  return {
+    page: "docs/matrix.md",
+    name: "read times",
+    script: "test/system/fleet/main.ts --measure --update",
+    head: ["Set-up", "Client", ...times],
+    rows,
+  };
 }
 
 function slowdownOf(calls: readonly CheckedCall[], distance: Distance): string {

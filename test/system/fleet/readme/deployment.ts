@@ -1,5 +1,6 @@
 /** The README's Worker, unchanged and minified, in two regions. Its Durable Object is near both servers. */
 
+import { hashToken, newToken } from "../../../../adapters/http/mod.ts";
 import { blocksIn, isWorker } from "../../../package/docs/blocks.ts";
 import { type ClusterNode, startProxy, type TcpProxy } from "../../../support/cluster/mod.ts";
 import { bundle } from "../../workerd/bundle.ts";
@@ -16,8 +17,11 @@ export interface Place {
   readonly isolate: "fresh" | "warm";
 }
 
+/** A server, or a proxy in front of it. */
+type Server = Pick<ClusterNode, "name" | "port" | "url">;
+
 export interface Deployment extends AsyncDisposable {
-  /** Here every request reaches a fresh isolate. */
+  /** Here every request reaches a fresh isolate. Those below `/db` reach one that also has the HTTP API. */
   readonly url: string;
   fetch(place: Place, method: string, cookie: string): Promise<Response>;
   /** Makes the server's port refuse connections from the distant region too, or accept them again. */
@@ -30,36 +34,32 @@ const FAR = { kind: "delay", ms: ROUND_TRIP_MS.far } as const;
 
 const ISOLATE = `import "./region.js"; export { default } from "./worker.js";`;
 
-export const README_WORKER: string = blocksIn("README.md").find(isWorker)?.text ?? "";
+const README_WORKER = blocksIn("README.md").find(isWorker)?.text ?? "";
 
-export async function deploy(
-  primary: ClusterNode,
-  replica: ClusterNode,
-  text: string = README_WORKER,
-): Promise<Deployment> {
+export const ADMIN_TOKEN: string = newToken();
+
+export async function deploy(primary: Server, replica: Server): Promise<Deployment> {
   await using resources = new AsyncDisposableStack();
-  const proxies = new Map<ClusterNode, TcpProxy>();
-  async function farFrom(node: ClusterNode, objectMs: number): Promise<Routes> {
+  const proxies = new Map<string, TcpProxy>();
+  async function farFrom(node: Server, objectMs: number): Promise<Routes> {
     const proxy = resources.use(await startProxy(node.port));
     await proxy.behave(FAR);
-    proxies.set(node, proxy);
+    proxies.set(node.name, proxy);
     return { ports: { [node.port]: proxy.port }, objectMs };
   }
   const regions: Record<Place["region"], Routes> = {
     "near the primary": await farFrom(replica, 0),
     "near the replica": await farFrom(primary, FAR.ms),
   };
-  const bundled = bundles.get(text) ?? bundleAll(text);
-  bundles.set(text, bundled);
-  const { host, modules } = await bundled;
-  const code = { compatibilityDate: COMPATIBILITY_DATE, mainModule: "main.js", modules };
+  bundled ??= bundleAll();
+  const { host, ...codes } = await bundled;
   const workerd = resources.use(
     await startWorkerd({
       entry: { text: host },
       objects: ["HOLDFAST"],
       services: ["Objects"],
       loaders: ["LOADER"],
-      bindings: { DATABASE_URL: primary.url(), REPLICA_URL: replica.url(), code, regions },
+      bindings: { DATABASE_URL: primary.url(), REPLICA_URL: replica.url(), ...codes, regions },
     }),
   );
   const address = await workerd.mf.ready;
@@ -72,12 +72,12 @@ export async function deploy(
       return fetch(address, { method, headers, signal: AbortSignal.timeout(HANG_MS) });
     },
     async setRefusing(node, isRefusing) {
-      await proxies.get(node)?.behave(isRefusing ? { kind: "refuse" } : FAR);
+      await proxies.get(node.name)?.behave(isRefusing ? { kind: "refuse" } : FAR);
     },
     async checkRoutes() {
       const answers: number = await (await workerd.fetch("/answers")).json();
       if (answers === 0) throw new Error("No isolate reached the Durable Object");
-      for (const [{ name }, { accepted }] of proxies) {
+      for (const [name, { accepted }] of proxies) {
         if (accepted === 0) throw new Error(`No isolate reached ${name} from the distant region`);
       }
     },
@@ -85,19 +85,26 @@ export async function deploy(
   };
 }
 
-const bundles = new Map<string, ReturnType<typeof bundleAll>>();
+let bundled: ReturnType<typeof bundleAll> | undefined;
 
-async function bundleAll(text: string): Promise<{ host: string; modules: Record<string, string> }> {
-  const worker = await minified(text);
+async function bundleAll() {
   // The host takes only the README's class. `startWorkerd` binds it by the name of its export.
-  const host = await minified(`${text.replace("export default", "void")}
+  const host = await minified(`${README_WORKER.replace("export default", "void")}
     export { HoldfastCoordinator as HOLDFAST };
     export { default, Objects } from "./host-worker.ts";`);
   const region = await bundle(new URL("region.ts", import.meta.url));
-  return {
-    host,
-    modules: { "main.js": ISOLATE, "region.js": region, "worker.js": worker },
-  };
+  const codeOf = async (text: string) => ({
+    compatibilityDate: COMPATIBILITY_DATE,
+    mainModule: "main.js",
+    modules: { "main.js": ISOLATE, "region.js": region, "worker.js": await minified(text) },
+  });
+  const hash = await hashToken(ADMIN_TOKEN);
+  const withApi = `import { Hono } from "hono";
+    import { holdfastApp } from "holdfast/hono";
+    ${README_WORKER.replace("export default", "void")}
+    const tokens = [{ name: "operator", hash: "${hash}", scopes: ["admin"] }];
+    export default new Hono().route("/db", holdfastApp(db, { tokens }));`;
+  return { host, code: await codeOf(README_WORKER), operatorCode: await codeOf(withApi) };
 }
 
 function minified(contents: string): Promise<string> {

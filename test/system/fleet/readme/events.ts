@@ -1,6 +1,7 @@
 /** What happens to the servers of the README's Worker. At the beginning the replica has every visitor's write. */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { OLD_PRIMARY_EVENTS } from "./old-primary.ts";
 import type { Site } from "./site.ts";
 
 /** Longer than the 15 s after which the store confirms that a server is down. */
@@ -48,6 +49,8 @@ export const EVENTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     await site.traffic({ name: "after the failover" }, 3);
     await site.traffic({ name: "old primary back" }, 4, () => site.restart(old));
   },
+
+  ...OLD_PRIMARY_EVENTS,
 };
 
 /** The visitors read without a primary, while the writes of others wait for it. */

@@ -18,6 +18,8 @@ const env = bindings as {
   LOADER: WorkerLoader;
   Objects: Objects;
   code: object;
+  /** The same Worker with the HTTP API at `/db`. */
+  operatorCode: object;
   regions: Record<string, Routes>;
 };
 
@@ -36,18 +38,18 @@ export class Objects extends WorkerEntrypoint {
 }
 
 export default {
-  async fetch({ url, method, headers }: Request): Promise<Response> {
+  async fetch({ url, method, headers, body }: Request): Promise<Response> {
     if (url.endsWith("/answers")) return Response.json(answers);
     const { DATABASE_URL, REPLICA_URL, Objects: objects } = env;
     const region = headers.get("region") ?? "";
     const isolate = headers.get("isolate") ?? crypto.randomUUID();
     const { pathname, search } = new URL(url);
     const code = {
-      ...env.code,
+      ...pathname.startsWith("/db") ? env.operatorCode : env.code,
       env: { DATABASE_URL, REPLICA_URL, objects, routes: env.regions[region] ?? NEAR },
     };
     return await env.LOADER.get(`${region} ${isolate}`, () => code).getEntrypoint()
-      .fetch(`https://shop.example${pathname}${search}`, { method, headers })
+      .fetch(`https://shop.example${pathname}${search}`, { method, headers, body })
       .catch((error: unknown) => new Response(String(error), { status: 500 }));
   },
 };

@@ -19,9 +19,9 @@ test.each<[string, Partial<Visit>]>([
   ["failed reads", { phase: down, error }],
   ["failed reads", { phase: behind, minRows: 0, error }],
   ["failed writes", { method: "POST", error }],
-  ["missed own writes", { rows: 2, cookie: "" }],
-  ["missed own writes", { rows: 2, phase: behind }],
-  ["missed own writes", { rows: NaN }],
+  ["missed writes", { rows: 2, cookie: "" }],
+  ["missed writes", { rows: 2, phase: behind }],
+  ["missed writes", { rows: NaN }],
 ])("finds %s in %j", (fault, visit) => {
   expect(faultsOf([{ ...READ, ...visit }])).toEqual([expect.stringContaining(fault)]);
 });
@@ -33,4 +33,11 @@ test.each<Partial<Visit>>([
   { phase: down, method: "POST", error },
 ])("accepts %j", (visit) => {
   expect(faultsOf([{ ...READ, ...visit }])).toEqual([]);
+});
+
+test("finds writes that all wait for an old primary, but not a single slow one", () => {
+  const phase = { name: "old primary silent", isDecided: true };
+  const slow: Visit = { ...READ, phase, method: "POST", rows: 3, ms: 5_100 };
+  expect(faultsOf([slow, slow])).toEqual([expect.stringContaining("connect timeout")]);
+  expect(faultsOf([slow, { ...slow, ms: 100 }])).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** What fails a run of the README's Worker. Durations never do. */
+/** What fails a run of the README's Worker. */
 
 import type { Place } from "./deployment.ts";
 
@@ -8,6 +8,8 @@ export interface Phase {
   readonly isReadOnly?: boolean;
   /** No server that is up has the visitors' last writes. */
   readonly lacksWrites?: boolean;
+  /** The store knows the new primary, and no other server may serve a call: every read has to see all writes. */
+  readonly isDecided?: boolean;
 }
 
 /** A request and its result. A `POST` inserts a row, and both methods answer with the number of rows. */
@@ -28,8 +30,7 @@ export const FAULTS: Readonly<Record<string, (visit: Visit) => boolean>> = {
     method === "GET" && error !== undefined && !(phase.lacksWrites && minRows > 0),
   "Failed writes": ({ method, error, phase }) =>
     method === "POST" && error !== undefined && !phase.isReadOnly,
-  "Missed own writes": ({ error, rows = NaN, minRows }) =>
-    error === undefined && !(rows >= minRows),
+  "Missed writes": ({ error, rows = NaN, minRows }) => error === undefined && !(rows >= minRows),
 };
 
 export function groupBy(
@@ -38,6 +39,17 @@ export function groupBy(
 ): [string, Visit[]][] {
   return [...new Set(visits.map(labelOf))]
     .map((label) => [label, visits.filter((visit) => labelOf(visit) === label)]);
+}
+
+/** The default of `pool.connectTimeoutMs`. A write takes about a quarter of it from the distant region. */
+const CONNECT_TIMEOUT_MS = 5_000;
+
+/** A busy machine delays some writes. A wait for the old primary delays all of one place. */
+function delaysOf(visits: readonly Visit[]): string[] {
+  const writes = visits.filter(({ phase, method }) => phase.isDecided && method === "POST");
+  return groupBy(writes, ({ phase, region, isolate }) => `${phase.name}, ${region}, ${isolate}`)
+    .filter(([, group]) => group.every(({ ms }) => ms >= CONNECT_TIMEOUT_MS))
+    .map(([label]) => `readme, ${label}: every write took a connect timeout`);
 }
 
 export function faultsOf(visits: readonly Visit[]): string[] {
@@ -53,5 +65,5 @@ export function faultsOf(visits: readonly Visit[]): string[] {
       const { rows, minRows, error = `${rows} of ${minRows} rows` } = found[0];
       return [`readme, ${label}: ${name.toLowerCase()}: ${found.length} (${error})`];
     })
-  );
+  ).concat(delaysOf(visits));
 }

@@ -5,19 +5,25 @@ import { join } from "node:path";
 import process from "node:process";
 import { textOf } from "../../../../scripts/page-table.ts";
 import { ROOT } from "../../../../scripts/step.ts";
+import { onFullInstallation } from "./archiver.ts";
 import { REGIONS } from "./deployment.ts";
 import { EVENTS } from "./events.ts";
 import { FAULTS, faultsOf, groupBy, type Visit } from "./judge.ts";
 import { play } from "./site.ts";
 
 /** Prints a table and returns the faults. Progress goes to stderr. */
-export async function runReadme(events: readonly string[]): Promise<string[]> {
+export async function runReadme(
+  events: readonly string[],
+  takesScreenshots: boolean,
+): Promise<string[]> {
   const visits: Visit[] = [];
   const errors: string[] = [];
   for (const [name, event] of Object.entries(EVENTS)) {
     if (!events.includes(name)) continue;
     console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${name}, readme`);
-    await play(event, visits).catch((error: unknown) =>
+    const screenshot = takesScreenshots ? join(ROOT, ".tmp", "fleet", `${name}.png`) : undefined;
+    const run = () => play(event, visits, screenshot);
+    await (name === "wal-archiver" ? onFullInstallation(run) : run()).catch((error: unknown) =>
       errors.push(`readme, ${name}: ${String(error)}`)
     );
   }
@@ -37,6 +43,7 @@ function tableOf(visits: readonly Visit[]): string {
       "With a cookie",
       ...Object.keys(FAULTS),
       ...times,
+      "Median / longest write, ms",
     ],
     rows: groupBy(visits, ({ phase }) => phase.name).map(([name, group]) => {
       const reads = group.filter(({ method }) => method === "GET");
@@ -47,6 +54,7 @@ function tableOf(visits: readonly Visit[]): string {
         reads.filter(({ cookie }) => cookie !== "").length,
         ...Object.values(FAULTS).map((isFault) => group.filter(isFault).length),
         ...REGIONS.map((region) => medianAndMax(reads.filter((read) => read.region === region))),
+        medianAndMax(group.filter(({ method }) => method === "POST")),
       ].map(String);
     }),
   });

@@ -1,9 +1,17 @@
 /** A primary, an asynchronous replica, the README's Worker and its visitors. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ClusterNode, startCluster, until } from "../../../support/cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  startCluster,
+  startProxy,
+  type TcpProxy,
+  until,
+} from "../../../support/cluster/mod.ts";
 import { deploy, type Deployment, type Place, REGIONS } from "./deployment.ts";
 import type { Phase, Visit } from "./judge.ts";
+import { Operator } from "./operator.ts";
 import { Visitor } from "./visitor.ts";
 
 const PLACES: readonly Place[] = (["fresh", "warm"] as const)
@@ -13,14 +21,22 @@ const MEAN_PAUSE_MS = 700;
 const MIN_REQUESTS = 2;
 
 /** Plays an event on a new cluster, and adds its requests to `visits`. Rejects if a write was lost or repeated. */
-export async function play(event: (site: Site) => Promise<void>, visits: Visit[]): Promise<void> {
+export async function play(
+  event: (site: Site) => Promise<void>,
+  visits: Visit[],
+  screenshot?: string,
+): Promise<void> {
   await using cluster = await startCluster({ replicas: 1, auth: "scram-sha-256" });
   const [replica] = cluster.replicas;
   if (replica === undefined) throw new Error("A replica is needed");
   await cluster.primary.migrate("create table visits ()");
   await cluster.waitCaughtUp();
-  await using deployment = await deploy(cluster.primary, replica);
-  const site = new Site(cluster.primary, replica, deployment, visits);
+  const { primary } = cluster;
+  await using network = await startProxy(primary.port);
+  const proxied = { name: primary.name, port: network.port, url: () => network.via(primary.url()) };
+  await using deployment = await deploy(proxied, replica);
+  const operator = new Operator(deployment, screenshot);
+  const site = new Site({ cluster, replica, network, deployment, operator }, visits);
   await site.traffic({ name: "healthy" }, 0);
   await cluster.waitCaughtUp();
   await event(site);
@@ -28,11 +44,23 @@ export async function play(event: (site: Site) => Promise<void>, visits: Visit[]
   await site.checkRows();
 }
 
+interface SiteParts {
+  readonly cluster: Cluster;
+  readonly replica: ClusterNode;
+  /** Leads from every isolate and the Durable Object to the first primary. */
+  readonly network: TcpProxy;
+  readonly deployment: Deployment;
+  readonly operator: Operator;
+}
+
 export class Site {
+  readonly cluster: Cluster;
+  readonly operator: Operator;
   readonly replica: ClusterNode;
   /** The rightful primary. No client is told when it changes. */
   primary: ClusterNode;
   readonly #deployment: Deployment;
+  readonly #network: TcpProxy;
   readonly #visits: Visit[];
   /** In each place one who writes and one who never does, and one who takes a cookie from place to place. */
   readonly #visitors = [
@@ -43,8 +71,11 @@ export class Site {
   #sentWrites = 0;
   #acknowledgedWrites = 0;
 
-  constructor(primary: ClusterNode, replica: ClusterNode, deployment: Deployment, visits: Visit[]) {
-    this.primary = primary;
+  constructor({ cluster, replica, network, deployment, operator }: SiteParts, visits: Visit[]) {
+    this.cluster = cluster;
+    this.operator = operator;
+    this.#network = network;
+    this.primary = cluster.primary;
     this.replica = replica;
     this.#deployment = deployment;
     this.#visits = visits;
@@ -52,12 +83,20 @@ export class Site {
 
   async kill(node: ClusterNode): Promise<void> {
     await node.kill();
-    await this.#deployment.setRefusing(node, true);
+    await this.setRefusing(node, true);
   }
 
   async restart(node: ClusterNode): Promise<void> {
     await node.start();
-    await this.#deployment.setRefusing(node, false);
+    await this.setRefusing(node, false);
+  }
+
+  /** Makes the proxies in front of the server refuse connections, or accept them again. */
+  async setRefusing(node: ClusterNode, isRefusing: boolean): Promise<void> {
+    if (node === this.cluster.primary) {
+      await this.#network.behave({ kind: isRefusing ? "refuse" : "pass" });
+    }
+    await this.#deployment.setRefusing(node, isRefusing);
   }
 
   /**
@@ -102,8 +141,9 @@ export class Site {
   async #visit(visitor: Visitor, phase: Phase, method: Visit["method"]): Promise<void> {
     const place = visitor.nextPlace();
     const { cookie } = visitor;
+    const readRows = phase.isDecided ? this.#acknowledgedWrites : visitor.minRows;
     // A server that has this write also has all that were acknowledged before it began.
-    const minRows = method === "POST" ? this.#acknowledgedWrites + 1 : visitor.minRows;
+    const minRows = method === "POST" ? this.#acknowledgedWrites + 1 : readRows;
     if (method === "POST") this.#sentWrites++;
     const began = performance.now();
     const outcome = await this.#deployment.fetch(place, method, cookie).then(async (response) => {

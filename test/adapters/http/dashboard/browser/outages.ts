@@ -9,27 +9,18 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import process from "node:process";
-import { hashToken, newToken } from "../../../../../adapters/http/mod.ts";
 import { ROOT } from "../../../../../scripts/step.ts";
 import { startCluster, until } from "../../../../support/cluster/mod.ts";
-import { deploy, README_WORKER } from "../../../../system/fleet/readme/deployment.ts";
+import { ADMIN_TOKEN as token, deploy } from "../../../../system/fleet/readme/deployment.ts";
 import { run, startInTerminal } from "../../../command/process.ts";
 import { startChromium } from "./chromium.ts";
 
 const SCREENS = {
-  light: { colorScheme: "light", viewport: { width: 1200, height: 820 } },
-  dark: { colorScheme: "dark", viewport: { width: 1200, height: 820 } },
+  light: { colorScheme: "light", viewport: { width: 1200, height: 870 } },
+  dark: { colorScheme: "dark", viewport: { width: 1200, height: 870 } },
   phone: { colorScheme: "light", viewport: { width: 390, height: 844 }, deviceScaleFactor: 2 },
 } as const;
 const HEALTHY = "All endpoints are healthy";
-
-const token = newToken();
-const worker = `import { Hono } from "hono";
-  import { holdfastApp } from "holdfast/hono";
-  ${README_WORKER.replace("export default", "const shop =")}
-  const tokens = [{ name: "operator", hash: "${await hashToken(token)}", scopes: ["admin"] }];
-  export default new Hono().route("/db", holdfastApp(db, { tokens }))
-    .all("/", (c) => shop.fetch(c.req.raw, c.env, c.executionCtx));`;
 
 process.env["FONTCONFIG_FILE"] = join(import.meta.dirname, "fonts.conf");
 await using cluster = await startCluster({ replicas: 1, auth: "scram-sha-256" });
@@ -37,7 +28,7 @@ const { primary, replicas: [replica] } = cluster;
 assert(replica);
 await primary.migrate("create table visits ()");
 await cluster.waitCaughtUp();
-await using site = await deploy(primary, replica, worker);
+await using site = await deploy(primary, replica);
 await using browser = await startChromium();
 
 const api = `${site.url}/db`;
@@ -71,6 +62,13 @@ async function step(name: string, headline: string, ...changes: string[]): Promi
   for (const change of changes) assert(stdout.includes(change), change);
 
   const metrics = await (await get("/metrics")).text();
+  for (const { port } of cluster.nodes) {
+    for (const text of [shown, stdout]) assert(text.includes(`127.0.0.1:${port}`), text);
+  }
+  if (name === "replica-down") {
+    assert.match(stdout, /^db2 .* down .* unknown /m);
+    assert.doesNotMatch(metrics, /^holdfast_\w*lag_seconds/m);
+  }
   assert.match(metrics, new RegExp(`^holdfast_endpoints_available ${available}$`, "m"));
   assert.match(metrics, new RegExp(`^holdfast_primary_known ${Number(hasPrimary)}$`, "m"));
   assert.match(metrics, /^holdfast_sharing_age_seconds \d/m);
