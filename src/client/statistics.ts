@@ -86,7 +86,6 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     latencyMs: load.latencyMs,
     ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },
-    lagMs: status.health === "down" ? undefined : load.lagMs,
     connectionsUsed: vitals.connectionsUsed,
     connectionsMax: vitals.connectionsMax,
     pool: endpoint.pool.stats(),

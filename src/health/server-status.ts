@@ -30,6 +30,7 @@ export interface ServerStatus {
   readonly window: ScoreInput["window"];
   readonly slowness: number;
   readonly draining: boolean;
+  readonly lagMs: number | undefined;
 }
 
 export function statusOf(
@@ -63,6 +64,7 @@ export function statusOf(
     window: signs.window,
     slowness: signs.slowness,
     draining: reasons.includes("draining"),
+    lagMs: isDown || state === "down" ? undefined : signs.lagMs,
   };
 }
 

@@ -37,6 +37,7 @@ test("a pause that ends because no primary is expected any more has found none",
   s.a.die();
   const write = caught(s.db.query(INSERT));
   await s.clock.advance(2_000);
-  await s.clock.runUntil(Promise.all([s.db.isolate("a"), write]));
+  s.db.isolate("a");
+  await s.clock.runUntil(write);
   expect(pausesOf(s)).toMatchObject([{ phase: "begun" }, { found: false }]);
 });

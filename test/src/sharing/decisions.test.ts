@@ -14,7 +14,8 @@ function fleet(count = 2) {
   const p = new Platform();
   const { servers, endpoints } = replicated(p, count);
   const store = new StagedStore(p.clock);
-  const create = (options: Partial<HoldfastOptions> = {}) => p.create(endpoints(), { store, ...options });
+  const create = (options: Partial<HoldfastOptions> = {}) =>
+    p.create(endpoints(), { store, ...options });
   async function writeOnce(timeoutMs?: number, options?: Partial<HoldfastOptions>) {
     const db = create(options);
     const outcome = await p.write(db, timeoutMs);
@@ -54,30 +55,36 @@ describe("after a failover", () => {
     expect(ms).toBeLessThan(100);
   });
 
-  test.each([0, 3 * 86_400_000])("nothing that the old primary does on its return counts, %i ms later", async (idleMs) => {
-    const { p, a, warm, create } = await afterFailover(3);
-    await p.clock.runUntil(warm.close());
-    await p.clock.advance(idleMs);
-    a.resume();
-    a.write(5_000);
-    const db = create({ readPreference: "secondaryPreferred" });
-    expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("b");
-    expect((await p.write(db)).by).toBe("b");
-    expect(rolesOf(db)).toEqual(["outdated", "primary", "outdated"]);
-  });
+  test.each([0, 3 * 86_400_000])(
+    "nothing that the old primary does on its return counts, %i ms later",
+    async (idleMs) => {
+      const { p, a, warm, create } = await afterFailover(3);
+      await p.clock.runUntil(warm.close());
+      await p.clock.advance(idleMs);
+      a.resume();
+      a.write(5_000);
+      const db = create({ readPreference: "secondaryPreferred" });
+      expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("b");
+      expect((await p.write(db)).by).toBe("b");
+      expect(rolesOf(db)).toEqual(["outdated", "primary", "outdated"]);
+    },
+  );
 
-  test.each(["freeze", "crash"] as const)("clients that make one call record it: %s", async (fault) => {
-    const { p, a, b, writeOnce } = fleet();
-    await writeOnce();
-    a[fault]();
-    await p.clock.advance(6_000);
-    b.promote();
-    for (let i = 0; i < 3; i++) expect((await writeOnce()).by).toBe("b");
-    a.resume();
-    a.write(300);
-    await p.clock.advance(60_000);
-    expect((await writeOnce()).by).toBe("b");
-  });
+  test.each(["freeze", "crash"] as const)(
+    "clients that make one call record it: %s",
+    async (fault) => {
+      const { p, a, b, writeOnce } = fleet();
+      await writeOnce();
+      a[fault]();
+      await p.clock.advance(6_000);
+      b.promote();
+      for (let i = 0; i < 3; i++) expect((await writeOnce()).by).toBe("b");
+      a.resume();
+      a.write(300);
+      await p.clock.advance(60_000);
+      expect((await writeOnce()).by).toBe("b");
+    },
+  );
 
   test("an operator can choose the old primary by name, but not by a failback", async () => {
     const { p, a, warm, create, traffic, writeOnce } = await afterFailover();
@@ -129,21 +136,24 @@ describe("an old or lost record", () => {
     expect(record()).toEqual(["replaced", "promoted"]);
   });
 
-  test.each(["lost", "set back"])("is restored by a warm client if the store is %s", async (how) => {
-    const { a, b, store, create, traffic, writeOnce } = fleet();
-    const warm = create();
-    await traffic(3, warm);
-    const backup = how === "lost" ? emptyCluster("anew") : store.cluster;
-    a.freeze();
-    b.promote();
-    await traffic(20, warm);
-    a.resume();
-    a.write(300);
-    await traffic(40, warm);
-    store.cluster = backup;
-    await traffic(12, warm);
-    expect((await writeOnce()).by).toBe("b");
-  });
+  test.each(["lost", "set back"])(
+    "is restored by a warm client if the store is %s",
+    async (how) => {
+      const { a, b, store, create, traffic, writeOnce } = fleet();
+      const warm = create();
+      await traffic(3, warm);
+      const backup = how === "lost" ? emptyCluster("anew") : store.cluster;
+      a.freeze();
+      b.promote();
+      await traffic(20, warm);
+      a.resume();
+      a.write(300);
+      await traffic(40, warm);
+      store.cluster = backup;
+      await traffic(12, warm);
+      expect((await writeOnce()).by).toBe("b");
+    },
+  );
 
   test("is not replaced by a client that has slept through the failover", async () => {
     const { p, a, b, create, traffic, record } = fleet();
@@ -164,7 +174,10 @@ describe("an old or lost record", () => {
     const { p, a, store } = fleet();
     const nodes = { a: a.node, other: Object.assign(p.node("primary"), { system: "2" }) };
     for (const ids of [["a"], ["other", "a"], ["a", "other"], ["other", "a"]] as const) {
-      const db = p.create(ids.map((id, i) => ({ id, connector: nodes[id], role: i ? "replica" : "primary" })), { store });
+      const db = p.create(
+        ids.map((id, i) => ({ id, connector: nodes[id], role: i ? "replica" : "primary" })),
+        { store },
+      );
       await p.clock.runUntil(db.discover());
       expect((await p.write(db)).by).toBe(ids[0]);
       await p.clock.runUntil(db.close());
@@ -189,24 +202,31 @@ describe("a replica that is promoted beside the primary", () => {
     expect(writesOn(b.node)).toBe(0);
   });
 
-  test.each([0, 3, 20])("is not made the primary by a client that has been cut off for %i s", async (seconds) => {
-    const { p, a, b, endpoints, create, traffic, writeOnce, record } = fleet();
-    const dead = p.node("primary");
-    dead.die();
-    const warm = create();
-    await traffic(25, warm);
-    const cutOff = create({ endpoints: endpoints().map((one) => one.connector === a.node ? { ...one, connector: dead } : one) });
-    await traffic(seconds, warm, cutOff);
-    b.promote();
-    for (let i = 0; i < 30; i++) {
-      await traffic(0.5, cutOff, warm);
-      expect(record()[0]).toBe("found");
-    }
-    const stray = writesOn(b.node);
-    await traffic(120, warm, cutOff);
-    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["a", "a"]);
-    expect(writesOn(b.node)).toBe(seconds < 20 ? stray : 0);
-  });
+  test.each([0, 3, 20])(
+    "is not made the primary by a client that has been cut off for %i s",
+    async (seconds) => {
+      const { p, a, b, endpoints, create, traffic, writeOnce, record } = fleet();
+      const dead = p.node("primary");
+      dead.die();
+      const warm = create();
+      await traffic(25, warm);
+      const cutOff = create({
+        endpoints: endpoints().map((one) =>
+          one.connector === a.node ? { ...one, connector: dead } : one
+        ),
+      });
+      await traffic(seconds, warm, cutOff);
+      b.promote();
+      for (let i = 0; i < 30; i++) {
+        await traffic(0.5, cutOff, warm);
+        expect(record()[0]).toBe("found");
+      }
+      const stray = writesOn(b.node);
+      await traffic(120, warm, cutOff);
+      expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["a", "a"]);
+      expect(writesOn(b.node)).toBe(seconds < 20 ? stray : 0);
+    },
+  );
 });
 
 test("of two primaries in dispute, neither is called outdated", async () => {
