@@ -13,12 +13,14 @@
 
 import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
+import { lagReportOf } from "./shared-lag.ts";
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { proposedDecisions } from "./decisions.ts";
 import { withAge } from "./rules/snapshot.ts";
+import type { Member } from "../model/topology.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isProber } from "./monitor-lease.ts";
 
@@ -73,25 +75,38 @@ function endpointReportOf(
     client.topology.members.some((one) => one.role === "primary" && one.said !== undefined);
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
-  const { lagMs } = member.load;
+  const lag = lagReportOf(endpoint, now);
   // A replica that is down becomes outdated by a promotion, without a report of its own.
   const decidedAt = client.topology.decision?.at ?? -Infinity;
   const failure = failureOf(endpoint);
-  const knowsLag = lagMs !== undefined && shared.ownLag;
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
+    ...followedBy(member, decidedAt),
     ...(isBarred(role) && member.said &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...(knowsRole && {
       role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
     }),
-    ...(knowsLag && { lag: { lagMs, agoMs: now - shared.lagAt } }),
+    ...(lag && { lag }),
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
   };
+}
+
+/** The timeline that positions have shown (`topology/rules/lineage.ts`), unless they may be of another server at the address. */
+function followedBy(
+  { role, said, trend, timeline = 0 }: Member,
+  decidedAt: number,
+): Pick<EndpointReport, "follows"> {
+  const { server, timeline: told, replayedTimeline = Infinity } = said?.report ?? {};
+  if (role !== "replica" || server === undefined || (told ?? replayedTimeline) >= timeline) {
+    return {};
+  }
+  const isOneServer = trend?.isBalanced === false && (trend.restartedAt ?? -Infinity) < decidedAt;
+  return isOneServer ? { follows: { server, timeline } } : {};
 }
 
 function findingOf(endpoint: SharingEndpoint, now: number): Pick<EndpointReport, "saw" | "agoMs"> {

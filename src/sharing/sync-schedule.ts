@@ -12,6 +12,7 @@ import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
 import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+import { hasLagNews, measureLag, reportLagNews, unconfirmedStops } from "./shared-lag.ts";
 import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
@@ -44,6 +45,11 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
     waitMs: () => coldStartWaitMs(client),
+    onLagMeasured(endpoint: SharingEndpoint) {
+      if (!hasLagNews(sharedState, endpoint)) return;
+      client.checkFaults?.();
+      syncSoon(client, sharedState);
+    },
   };
   const hurry = (): void => {
     if (!sharedState.isApplying) syncSoon(client, sharedState);
@@ -156,6 +162,12 @@ async function syncFully(
     if (awaitsTrials) await tryAndReport(scope);
     else scope.detach(tryAndReport);
   }
+  for (const endpoint of unconfirmedStops(client, sharedState)) {
+    scope.detach(async (own) => {
+      await measureLag(own, endpoint);
+      await reportLagNews(own);
+    });
+  }
   // Only a steady process can check the endpoints for the others.
   if (isSteady(sharedState) || sharedState.prober === "mine") {
     await renewMonitorLease(client, sharedState);
@@ -234,6 +246,7 @@ export async function syncIfDue(scope: SharingScope): Promise<void> {
   const isDue = client.runtime.coordinates === true ||
     isSyncDue(client, sharedState, client.runtime.clock.now());
   if (isDue) await syncFully(scope, sharedState, true);
+  else await reportLagNews(scope);
 }
 
 /** For an operator's question. A sync that is under way may belong to another request, so its end is polled. */

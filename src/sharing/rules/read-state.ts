@@ -18,7 +18,7 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
+import { FOLLOWED, readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -101,6 +101,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
     failure: readFailure,
   },
   outdatedAt: readNumber,
+  follows: FOLLOWED,
   aloneSince: readNumber,
   users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.
@@ -108,7 +109,12 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   answeredAt: readNumber,
   ramp: { startedAt: [readNumber, REQUIRED], overMs: [readAmount, REQUIRED] },
   role: { role: [toRole, REQUIRED], generation: readCount, at: [readNumber, REQUIRED] },
-  lag: { lagMs: [readAmount, REQUIRED], at: [readNumber, REQUIRED] },
+  lag: {
+    lagMs: [readAmount, REQUIRED],
+    at: [readNumber, REQUIRED],
+    position: readAmount,
+    stoppedForMs: readAmount,
+  },
   removed: readFlag,
 };
 

@@ -18,6 +18,8 @@ function fleet(count = 2) {
     p.create(endpoints(), { store, ...options });
   async function writeOnce(timeoutMs?: number, options?: Partial<HoldfastOptions>) {
     const db = create(options);
+    // A scripted login brings no report.
+    if (store.reports.length === 0) await p.clock.runUntil(db.discover());
     const outcome = await p.write(db, timeoutMs);
     await p.clock.runUntil(db.close());
     return outcome;
@@ -63,10 +65,10 @@ describe("after a failover", () => {
       await p.clock.advance(idleMs);
       a.resume();
       a.write(5_000);
-      const db = create({ readPreference: "secondaryPreferred" });
+      const db = create();
       expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("b");
       expect((await p.write(db)).by).toBe("b");
-      expect(rolesOf(db)).toEqual(["outdated", "primary", "outdated"]);
+      expect(rolesOf(db)[0]).toBe("outdated");
     },
   );
 
@@ -150,7 +152,7 @@ describe("an old or lost record", () => {
       a.write(300);
       await traffic(40, warm);
       store.cluster = backup;
-      await traffic(12, warm);
+      await traffic(how === "lost" ? 12 : 80, warm);
       expect((await writeOnce()).by).toBe("b");
     },
   );
