@@ -26,7 +26,9 @@ export async function onFullInstallation(work: () => Promise<void>): Promise<voi
 export async function startArchiver({ primary, folder }: Cluster): Promise<Disposable> {
   const program = join(dirname(binaries().postgres), "pg_receivewal");
   const archive = mkdtempSync(join(folder, "wal-"));
-  const args = ["-d", primary.superuserUrl(), "-D", archive, "--no-sync", "--no-loop"];
+  await primary.query("create role archiver login replication password 'archiver'");
+  const url = `postgres://archiver:archiver@127.0.0.1:${primary.port}`;
+  const args = ["-d", url, "-D", archive, "--no-sync", "--no-loop"];
   const child = spawn(program, args, { stdio: ["ignore", "ignore", "inherit"] });
   await once(child, "spawn");
   const streaming =
