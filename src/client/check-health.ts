@@ -113,7 +113,7 @@ async function check(
     }
     if (canServeWrites(one)) resolve(awaitContest(scope));
   }));
-  const checks = Promise.all([probing, runDueProbes(scope)]);
+  const checks = Promise.all([probing.then(() => awaitContest(scope)), runDueProbes(scope)]);
   await Promise.all(unknown.map((one) => requestCheck(scope, one)));
   if (!isKnown) await Promise.race([found, checks]);
   answer(await wait(scope, undefined, PATIENCE_MS, checks));

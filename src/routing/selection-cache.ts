@@ -35,7 +35,7 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
     tiers = byLagAge(client, need, tiers);
   }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
-  if (bookmark === undefined || work === "write") return tiers;
+  if (bookmark === undefined || bookmark.isDropped || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id }, role, said }) => {
     const endpoint = client.endpoints.get(id);

@@ -178,13 +178,13 @@ async function runRound(
 /** Whether its last check has failed, here or in another process. */
 function isDown({ client }: CallScope, rival: HealthEndpoint): boolean {
   const { phase, reasons } = describeNow(client, rival);
-  return rival.member.absence !== undefined || phase === "open" ||
-    (reasons.includes("suspect") &&
-      (client.topology.decision !== undefined || !mayBePrimary(client, rival)));
+  if (rival.member.absence !== undefined || phase === "open") return true;
+  const isUndecided = client.topology.decision === undefined && reasons.includes("unverified");
+  return reasons.includes("suspect") && !isUndecided;
 }
 
 /** Whether another client has found that it does not follow the primary, and nothing has been decided against it. */
-function mayBePrimary(client: CallScope["client"], rival: HealthEndpoint): boolean {
+function mayBePrimary({ client }: CallScope, rival: HealthEndpoint): boolean {
   return rival.member.bar === undefined &&
     describeNow(client, rival).reasons.includes("unverified");
 }
@@ -225,7 +225,7 @@ function askWhatIsOpen(
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
     const { roleCheck } = rival;
     const isNeeded = roleCheck.storedTimeline !== undefined ||
-      (!isDown(scope, rival) && (!isFollowed || mayBePrimary(scope.client, rival)));
+      (!isDown(scope, rival) && (!isFollowed || mayBePrimary(scope, rival)));
     const until = Math.min(
       answerBy(roleCheck, since, silentBy),
       isNeeded ? Infinity : nearbyAnswerBy(roleCheck, since, Math.max(since, said?.at ?? since)),

@@ -9,6 +9,7 @@ import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
+import { undecidedPrimary } from "../../topology/same-server.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 
@@ -41,7 +42,9 @@ export function connectDuringSearch(scope: FailoverScope): void {
 
 /** Waits for the probes without which the topology cannot decide between two primaries. Never rejects. */
 export function awaitContest({ client, pending }: FailoverScope): Promise<unknown> {
-  const undecided = [...client.endpoints.keys()].flatMap((id) => undecidedBy(client.topology, id));
+  const undecided = [...client.endpoints.values()].flatMap((one) =>
+    undecidedPrimary(client, one)?.id ?? undecidedBy(client.topology, one.id)
+  );
   const asked = [...pending.probes].filter(([{ id, member: { said, absence } }]) =>
     // A rival may have left read-only mode.
     undecided.includes(id) || (said?.report.isReadOnly === true && absence === undefined)
