@@ -136,16 +136,6 @@ export interface LastPrimary extends LastRoleReport {
   readonly writableAt: number;
 }
 
-/** The primary got its role only because that of another cluster took no writes. */
-export interface StandIn {
-  readonly id: string;
-  readonly since: number;
-  /** The cluster that was left; `undefined`: none is known. */
-  readonly formerSystem: string | undefined;
-  /** @internal That one was in read-only mode; otherwise it did not answer. */
-  readonly isCutover?: boolean;
-}
-
 /** One endpoint with its present role and state. */
 export interface Member {
   readonly endpoint: Endpoint;
@@ -208,15 +198,12 @@ export interface Topology {
   } | undefined;
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
   readonly vacantSince?: number | undefined;
-  readonly standIn?: StandIn | undefined;
   /** @internal The last change of the primary by an operator or a failover. */
   readonly assignment?:
     | { readonly from: string; readonly to: string; readonly at: number }
     | undefined;
   /** @internal The ids of running primaries between which the facts do not decide. Writes are refused meanwhile. */
   readonly disputed?: readonly string[] | undefined;
-  /** The epoch before it fell: replicas of the generations up to it have changes that the primary lacks. */
-  readonly abandonedEpoch?: number | undefined;
   /** When the claims that were held in the first round of probes had been applied; `Infinity`: they are just now. */
   readonly firstRoundUntil?: number;
   /** The last `history` event, for the alert. */

@@ -76,7 +76,7 @@ function endpointReportOf(
     client.topology.members.some((one) => one.role === "primary" && one.said !== undefined);
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
-  const lag = lagReportOf(endpoint, now);
+  const lag = lagReportOf(sharedState, endpoint, now);
   // A replica that is down becomes outdated by a promotion, without a report of its own.
   const decidedAt = client.topology.decision?.at ?? -Infinity;
   const failure = failureOf(endpoint);

@@ -8,6 +8,7 @@
 import { rescore } from "../health/circuit-breaker.ts";
 import { requestMeasurement } from "../health/probes/requests.ts";
 import {
+  hasStopped,
   isStillStopped,
   laterFigure,
   recordLag,
@@ -23,9 +24,16 @@ import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "
 
 /** The figure that this process has measured itself. */
 export function lagReportOf(
-  { member: { load }, shared }: SharingEndpoint,
+  sharedState: SharedState,
+  { id, member: { load, said }, shared }: SharingEndpoint,
   now: number,
 ): LagReport | undefined {
+  // A promotion ends a recorded stop.
+  if (
+    said?.report.role === "primary" && entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined
+  ) {
+    return { lagMs: 0, agoMs: now - said.at };
+  }
   if (!shared.ownLag || load.lagMs === undefined || load.replay === undefined) return undefined;
   const { at, ...figure } = load.replay.last;
   return { ...figure, agoMs: now - at };
@@ -57,7 +65,7 @@ export function applyLag(
   const { member, member: { load, role }, shared } = endpoint;
   if (lag === undefined) return;
   const isStop = lag.stoppedForMs !== undefined;
-  if (role !== "replica" && !(isStop && mayBeStandby(member))) return;
+  if (role !== "replica" && !((isStop || hasStopped(load)) && mayBeStandby(member))) return;
   const now = client.runtime.clock.now();
   if (lag.at > shared.lagAt) {
     // The sender of a position has judged it, and knew the intended delay. Earlier releases send none.

@@ -14,7 +14,7 @@ import {
   isSameHistory,
   type PrimaryDecision,
 } from "../../model/decision.ts";
-import type { Member, StandIn, Topology } from "../../model/topology.ts";
+import type { Member, Topology } from "../../model/topology.ts";
 import { isBehind, isInDoubt } from "../../topology/rules/lineage.ts";
 import {
   areRivals,
@@ -66,10 +66,7 @@ export function takeOver(
   const { decision: own, lastPrimary } = topology;
   if (own !== undefined && isSamePrimary(topology, own, primary)) {
     const decision = own.id === primary.id ? { ...primary, at: Math.max(own.at, primary.at) } : own;
-    return withBars(
-      { ...topology, decision, standIn: topology.standIn ?? standInOf(primary) },
-      record,
-    );
+    return withBars({ ...topology, decision }, record);
   }
   if (meansOtherCluster(topology, record, primary)) return topology;
   if (lastPrimary === undefined) {
@@ -188,7 +185,7 @@ function asBarred(member: Member, bar: Decision<BarReason>, primary: PrimaryDeci
 const NO_REPORT = { said: undefined, claim: undefined } as const;
 
 function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
-  const { id, system = topology.system, generation, former, at } = primary;
+  const { id, system = topology.system, generation, at } = primary;
   const target = findMember(topology, id) as Member;
   const members = topology.members.map((before): Member => {
     const isStale = (before.said?.at ?? Infinity) <= at;
@@ -219,16 +216,8 @@ function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
     ...(system !== undefined && { system }),
     generations: true,
     epoch: generation,
-    abandonedEpoch: former?.system === system ? former?.generation : undefined,
-    standIn: standInOf(primary),
     assignment: undefined,
     decision: primary,
     members,
   };
-}
-
-function standInOf({ id, reason, system, former, at }: PrimaryDecision): StandIn | undefined {
-  const hasLeftCluster = former !== undefined && former.system !== system;
-  if (!hasLeftCluster || (reason !== "cutover" && reason !== "alone")) return undefined;
-  return { id, since: at, formerSystem: former.system, isCutover: reason === "cutover" };
 }

@@ -47,9 +47,10 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   if (isSame && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;
-  if (isSame && !hasLost(newer) && wasSeenThroughout({ older: newer, newer: older })) return newer;
+  if (newer.bar?.reason === "replaced") return older;
+  if (isSame && wasSeenThroughout(newer, older)) return newer;
   const reported = chosenByReports(rivals);
-  const isSeen = wasSeenThroughout(rivals);
+  const isSeen = wasSeenThroughout(older, newer);
   const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
   if (isCopy) return reported === newer ? chosenBesideCopy(rivals) : older;
   if (isSeen) return reported ?? (isRestored(newer) ? older : newer);
@@ -57,20 +58,19 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   return reported ?? (reportOf(older).startedAt === undefined ? older : undefined);
 }
 
-/** The reports speak for a copy. Clients that have no record of it go by them, so this one must not write elsewhere. */
+/** The reports speak for a copy. Without a store, new clients go by them, so this one must not write elsewhere. */
 function chosenBesideCopy(rivals: Rivals): Member | undefined {
-  const { older, newer, policy } = rivals;
+  const { older, newer, policy, decision } = rivals;
   const hasReplicas = followersLead(rivals) > 0;
   // A failover by another process shows only in the replicas, and a primary whose commits wait for them does not go on.
-  if (hasReplicas && (policy?.failover === "automatic" || missingTransactions(rivals) === 0)) {
-    return newer;
-  }
-  if (newer.bar?.number !== undefined) return older;
-  return hasReplicas || (reportOf(older).startedAt ?? 0) > earliestFork(newer) ? undefined : older;
+  const hasStalled = newer.claim?.wasReplica === true && missingTransactions(rivals) === 0;
+  if (hasReplicas && (policy?.failover === "automatic" || hasStalled)) return newer;
+  const hasRestarted = (older.trend?.restartedAt ?? -Infinity) > (newer.claim?.since ?? 0);
+  return decision?.number === undefined && (hasReplicas || hasRestarted) ? undefined : older;
 }
 
 /** Whether the older one answered this client from before the promotion until after it. */
-function wasSeenThroughout({ older, newer }: Pick<Rivals, "older" | "newer">): boolean {
+function wasSeenThroughout(older: Member, newer: Member): boolean {
   const { since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
   const { busySince = Infinity, busyUntil = 0 } = older.load;

@@ -12,7 +12,7 @@ import {
   isSameHistory,
   type PrimaryReason,
 } from "../../model/decision.ts";
-import type { Member, Topology } from "../../model/topology.ts";
+import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import { choosePrimary } from "./choose-primary.ts";
 import { adoptHistory } from "./history.ts";
 import { findMember, hasLost, isInReadOnlyMode, runningPrimaries, withMembers } from "./members.ts";
@@ -36,20 +36,23 @@ export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: nu
   if (!winner || !isDecided) return { ...topology, disputed: all.map((m) => m.endpoint.id) };
   const { generation = 0 } = winner;
   const decided = withMembers({ ...topology, disputed: undefined }, (m) => {
-    if (m === winner || !all.includes(m) || hasLost(m)) return m;
-    return barred(m, (m.generation ?? 0) > generation ? "copy" : "replaced", now);
+    if (m === winner || !all.includes(m) || m.bar?.reason === "replaced") return m;
+    const isCopy = (m.generation ?? 0) > generation && topology.assignment?.from !== m.endpoint.id;
+    return isCopy && hasLost(m) ? m : barred(m, isCopy ? "copy" : "replaced", now);
   });
   if (winner.role === "primary" && generation === topology.epoch) return decided;
-  if (generation < topology.epoch) return adoptHistory(decided, winner, undefined);
+  if (generation < topology.epoch) return adoptHistory(decided, winner);
   return startEpoch(decided, { ...winner, role: "primary" });
 }
 
 /** Notes a new primary once it has reported, and bars the last one if that does not answer. */
 export function withDecision(topology: Topology, now: number): Topology {
-  const { decision: last, lastPrimary, epoch } = topology;
-  const primary = findMember(topology, lastPrimary?.id ?? "");
-  if (primary?.role !== "primary" || primary.claim?.generation !== epoch) return topology;
-  const next = { id: primary.endpoint.id, system: primary.system, generation: epoch };
+  const { decision: last, lastPrimary: { id = "", report } = {} } = topology;
+  const primary = findMember(topology, id);
+  if (primary?.role !== "primary" || primary.said?.report.role !== "primary") return topology;
+  const { system, generation = 0 } = report ?? {};
+  if (generation !== generationOf(topology) || (generation === 0 && !system)) return topology;
+  const next = { id, system, generation };
   const reason = reasonFor(topology, primary, next);
   if (next.id === last?.id && isSameHistory(next, last) && reason !== "commanded") return topology;
   const decision = { ...next, reason, at: now, former: formerHistory(last, next) };
@@ -61,15 +64,14 @@ export function withDecision(topology: Topology, now: number): Topology {
 }
 
 function reasonFor(topology: Topology, primary: Member, next: History): PrimaryReason {
-  const { decision: last, assignment, standIn } = topology;
+  const { decision: last, assignment } = topology;
   const isAssigned = assignment?.to === primary.endpoint.id;
   if (isAssigned && assignment.at > (last?.at ?? -Infinity)) return "commanded";
-  if (standIn !== undefined && next.system !== last?.system) {
-    return standIn.isCutover ? "cutover" : "alone";
-  }
   const former = findMember(topology, last?.id ?? "");
   if (last === undefined || former === undefined) return "found";
-  if (!former.absence && isInReadOnlyMode(former.said?.report)) return "cutover";
+  if (former !== primary && !former.absence && isInReadOnlyMode(former.said?.report)) {
+    return "cutover";
+  }
   if (!hasLost(primary) && !isSameHistory(next, last) && continues(next, last)) return "promoted";
   return former.absence ? "alone" : "found";
 }

@@ -7,7 +7,7 @@
 
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
-import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
+import type { LastPrimary, Member, Topology } from "../../model/topology.ts";
 import { findMember, isAlike, isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
 import { BRIEF_MS, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
@@ -27,10 +27,7 @@ export function withLastPrimary(topology: Topology, now: number): Topology {
   const leader = primaries.find(({ endpoint }) => endpoint.access === "readWrite") ?? primaries[0];
   const lastPrimary = lastPrimaryOf(leader, topology.lastPrimary);
   if (vacantSince === topology.vacantSince && lastPrimary === topology.lastPrimary) return topology;
-  const standIn = leader && leader.endpoint.id !== topology.standIn?.id
-    ? undefined
-    : topology.standIn;
-  return { ...topology, vacantSince, lastPrimary, standIn };
+  return { ...topology, vacantSince, lastPrimary };
 }
 
 function lastPrimaryOf(
@@ -45,19 +42,11 @@ function lastPrimaryOf(
 }
 
 /** Makes a member the primary, and its system identifier and generation the cluster's. */
-export function adoptHistory(
-  topology: Topology,
-  primary: Member,
-  standIn: StandIn | undefined,
-): Topology {
+export function adoptHistory(topology: Topology, primary: Member): Topology {
   const report = primary.said?.report;
   const { generation, transactions = Infinity } = report ?? {};
-  const isOther = primary.role === "foreign";
-  const system = isOther ? primary.system : topology.system;
+  const system = primary.role === "foreign" ? primary.system : topology.system;
   const epoch = generation ?? 0;
-  const abandonedEpoch = isOther
-    ? undefined
-    : Math.max(topology.abandonedEpoch ?? 0, topology.epoch);
   const members = topology.members.map((m): Member => {
     const told = m.said?.report;
     if (isForeign({ system }, m)) return m.role === "foreign" ? m : { ...m, role: "foreign" };
@@ -77,8 +66,6 @@ export function adoptHistory(
       ...(system === undefined ? {} : { system }),
       generations: generation !== undefined,
       epoch,
-      abandonedEpoch,
-      standIn,
       members,
     },
     { ...primary, role: "primary", generation, timeline: generation },
@@ -88,11 +75,12 @@ export function adoptHistory(
 
 /** Whether a replica is on a timeline that was given up for an older one. */
 export function isAbandoned(
-  { epoch, abandonedEpoch = 0 }: Topology,
-  { timeline = 0, replayedTimeline = 0 }: RoleReport,
+  { epoch, decision }: Topology,
+  { timeline = 0, replayedTimeline = 0, system }: RoleReport,
 ): boolean {
   const newest = Math.max(timeline, replayedTimeline);
-  return newest > epoch && newest <= abandonedEpoch;
+  const { former } = decision ?? {};
+  return former?.system === system && newest > epoch && newest <= (former?.generation ?? 0);
 }
 
 /** Which acknowledged writes the primary may lack since this change of the topology, if anything is known. */

@@ -9,12 +9,11 @@ import type { Member, Topology } from "../../model/topology.ts";
 import { transactionsOf } from "./members.ts";
 
 /** Two servers that claim to be the primary. */
-export interface Contest extends Pick<Topology, "assignment"> {
+export interface Contest extends Pick<Topology, "assignment" | "decision" | "firstRoundUntil"> {
   readonly newer: Member;
   /** `undefined`: no other endpoint is believed to be the primary, but replicas may know one. */
   readonly older: Member | undefined;
   readonly replicas: readonly Member[];
-  readonly firstRoundUntil?: number | undefined;
 }
 
 /** The options that decide whether, and how soon, another primary is followed. */
@@ -54,16 +53,12 @@ export const UNDERWAY_MS = 1_000;
 export const RECENT_MS = 1_000;
 
 /** The contest between a server that claims to be the primary and the rest. */
-export function contestOf(
-  { members, firstRoundUntil, assignment }: Topology,
-  newer: Member,
-  older?: Member,
-): Contest {
-  const replicas = members.filter((m) => {
+export function contestOf(topology: Topology, newer: Member, older?: Member): Contest {
+  const replicas = topology.members.filter((m) => {
     const isOther = m.endpoint.id !== newer.endpoint.id && m.endpoint.id !== older?.endpoint.id;
     return isOther && m.said?.report.role === "replica" && m.role !== "foreign";
   });
-  return { newer, older, replicas, firstRoundUntil, assignment };
+  return { ...topology, newer, older, replicas };
 }
 
 /** The endpoints that have to answer first: their earlier reports are what is in question. */

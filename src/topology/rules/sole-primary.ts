@@ -58,7 +58,6 @@ export function followSolePrimary(
   const writers = writersOf(topology);
   const claimants = writers.filter(isUnusedPrimary);
   if (claimants.length === 0) return topology;
-  const formerSystem = (topology.decision ?? topology.lastPrimary?.report)?.system;
   const leader = writers.find(({ role, absence }) => role === "primary" && absence === undefined);
   if (leader !== undefined) {
     const next = claimants.find((m) =>
@@ -66,22 +65,16 @@ export function followSolePrimary(
       (isBack(topology, m, leader, now) ||
         (mayCutOver(policy) && replacesFenced(topology, m, leader, now)))
     );
-    if (next === undefined) return topology;
-    const standIn = { id: next.endpoint.id, since: now, formerSystem, isCutover: true };
-    return adoptHistory(topology, next, isInReadOnlyMode(reportOf(leader)) ? standIn : undefined);
+    return next === undefined ? topology : adoptHistory(topology, next);
   }
   const [best] = claimants.filter((m) => mayTakeWrites(topology, m)).toSorted((one, other) =>
     rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
   );
   if (best === undefined || isReachedByOthers(topology, now)) return topology;
-  const waitMs = patienceMs(topology, best, policy);
-  if (!hasWaited(topology, best, waitMs) || isPrimaryStreaming(topology, best, now)) {
-    return topology;
-  }
-  const standIn = rankOf(topology, best) === OTHER_SYSTEM
-    ? { id: best.endpoint.id, since: now, formerSystem }
-    : undefined;
-  return adoptHistory(topology, best, standIn);
+  const isDue = hasWaited(topology, best, patienceMs(topology, best, policy));
+  return isDue && !isPrimaryStreaming(topology, best, now)
+    ? adoptHistory(topology, best)
+    : topology;
 }
 
 /** Whether the endpoint's latest answer was that of a primary, and it does not have that role. */
@@ -98,13 +91,12 @@ const PROMOTED = 3;
 
 /** How clearly the platform has chosen this server. */
 function rankOf({ lastPrimary, decision, members }: Topology, member: Member): number {
-  const lastId = (decision ?? lastPrimary)?.id;
   const isForeign = member.role === "foreign";
   if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
-  if (lastId === member.endpoint.id) return OWN_ADDRESS;
+  if (decision?.id === member.endpoint.id) return OWN_ADDRESS;
   if (!isForeign) return SAME_SYSTEM;
   // After an upgrade another server may lead, and the former primary be its replica.
-  const former = members.find(({ endpoint }) => endpoint.id === lastId);
+  const former = members.find(({ endpoint }) => endpoint.id === decision?.id);
   return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
 }
 
@@ -122,7 +114,7 @@ function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): 
   // A restart of the process ends a refusal, whatever its store has recorded.
   if (policy.onHistoryChange === "refuse" && (lastPrimary || !decision)) return Infinity;
   // Only replicas have said which database is meant.
-  if ((lastPrimary ?? decision) === undefined && member.role === "foreign") return 0;
+  if (decision === undefined && member.role === "foreign") return 0;
   const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
   return policy.failover === "automatic" && !isAlone ? AUTOMATIC_MS : platformMs(topology, member);
 }
@@ -168,12 +160,12 @@ function hasWaited(topology: Topology, member: Member, waitMs: number): boolean 
 
 /** Whether a replica shows that the primary lives, and only this process does not reach it. */
 function isPrimaryStreaming(topology: Topology, member: Member, now: number): boolean {
-  const { lastPrimary, decision: last = lastPrimary, vacantSince = now } = topology;
+  const { lastPrimary, decision, vacantSince = now } = topology;
   const rank = rankOf(topology, member);
   const own = reportOf(member);
   if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, own)) return false;
   const isOwn = rank !== OTHER_SYSTEM;
-  if (last === undefined && !isOwn) return false;
+  if (decision === undefined && !isOwn) return false;
   const receivers = replicasOf(topology).filter((m) => reportOf(m).receiving === true);
   return receivers.some((replica) => {
     const { timeline } = reportOf(replica);
@@ -183,25 +175,21 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
     // The replicas of a frozen primary report that they receive for a minute, but get nothing.
     const grewAfter = replica.trend?.grewAfter ?? -Infinity;
     if (rank === PROMOTED) return grewAfter > Math.max(vacantSince, now - SETTLE_MS);
-    return last !== undefined || transactionsOf(replica) > transactionsOf(member);
+    return decision !== undefined || transactionsOf(replica) > transactionsOf(member);
   });
 }
 
 /** Whether the cluster that was left takes writes again. A new client would choose it, so all agree. */
-function isBack(
-  { standIn, members }: Topology,
-  member: Member,
-  leader: Member,
-  now: number,
-): boolean {
+function isBack(topology: Topology, member: Member, leader: Member, now: number): boolean {
+  const { decision, members } = topology;
   if (member.said?.at !== now || leader.said === undefined) return false;
-  if (standIn?.id !== leader.endpoint.id || standIn.formerSystem !== member.system) {
+  if (decision?.id !== leader.endpoint.id || decision.former?.system !== member.system) {
     return false;
   }
-  if (standIn.isCutover) {
+  if (decision.reason === "cutover") {
     return member.endpoint.role === "primary" || members.indexOf(member) < members.indexOf(leader);
   }
-  return now - standIn.since <= STAND_IN_MS &&
+  return decision.reason === "alone" && now - decision.at <= STAND_IN_MS &&
     (reportOf(member).followers ?? 0) >= (reportOf(leader).followers ?? 0);
 }
 

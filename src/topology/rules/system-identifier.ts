@@ -36,7 +36,7 @@ export function withSystem(topology: Topology, id: string, report: RoleReport): 
     members.every((m, i) => m === topology.members[i]);
   if (isSame) return topology;
   // The primary so far belongs to another database, whose generations mean nothing here.
-  const isMistaken = isForeign({ system }, topology.decision ?? topology.lastPrimary?.report ?? {});
+  const isMistaken = isForeign({ system }, topology.decision ?? {});
   return {
     ...topology,
     ...(isMistaken ? { epoch: 0, generations: false, decision: undefined } : {}),
@@ -97,15 +97,12 @@ const DECIDERS_MS = 3_000;
  * Whether a server that reports that it is a primary may get writes. On an endpoint declared as a
  * replica it must belong to the database of the others: a logical subscriber is a primary too.
  */
-export function mayTakeWrites(
-  { members, lastPrimary, decision }: Topology,
-  member: Member,
-): boolean {
+export function mayTakeWrites({ members, decision }: Topology, member: Member): boolean {
   const { endpoint, system, said, claim, trend, appointed } = member;
   const others = members.filter((m) => m.endpoint.role !== "replica");
   if (endpoint.role !== "replica" || system === undefined || others.length === 0) return true;
-  if (appointed === true || (decision ?? lastPrimary)?.id === endpoint.id) return true;
-  const known = [decision ?? lastPrimary?.report, ...others].flatMap((one) => one?.system ?? []);
+  if (appointed === true || decision?.id === endpoint.id) return true;
+  const known = [decision, ...others].flatMap((one) => one?.system ?? []);
   if (known.length > 0) return known.includes(system);
   // No other endpoint has answered. A server on its first timeline never was a standby.
   if (said?.report.generation === 1) return false;
