@@ -51,7 +51,7 @@ export async function failOver(
   json: boolean,
 ): Promise<ExitCode> {
   const stats = await (await api.request("/stats")).json() as StatsResponse; // the route guarantees this type
-  const from = given ?? primaryOf(stats);
+  const from = given ?? rivalOf(stats, to) ?? primaryOf(stats);
   if (from === to) {
     throw new CommandError(EXIT.failure, `${escapeControls(to)} is already the primary`);
   }
@@ -97,7 +97,7 @@ function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
 /** Describes the switchover or failover, and its risk of data loss, for the confirmation prompt. */
 export function planOf(from: EndpointStats, to: EndpointStats): string {
   const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
-  if (from.health === "alive" && [from.role, to.role].includes("outdated")) {
+  if (from.health === "alive" && (to.disputed || [from.role, to.role].includes("outdated"))) {
     return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;
   }
   if (from.health === "alive" && from.role === "primary") {
@@ -115,4 +115,17 @@ function reportOf({ to, promoted, elapsedMs, pauseMs }: FailoverReport): string 
   const pause = pauseMs === undefined ? "" : `; writes waited ${milliseconds(pauseMs)}`;
   const how = promoted ? "" : " (roles only: no database was promoted)";
   return `${escapeControls(to)} is the primary now, after ${milliseconds(elapsedMs)}${pause}${how}`;
+}
+
+/** A second primary beside `to`, if `to` has that role already. The command then settles it for all clients. */
+function rivalOf(
+  { primary, disputed, endpoints, alerts }: StatsResponse,
+  to: string,
+): string | undefined {
+  if (primary !== to) return undefined;
+  if (disputed !== undefined) return disputed.find((id) => id !== to);
+  if (!alerts.firing.includes("secondPrimary")) return undefined;
+  return endpoints.find(({ role, health, lagMs }) =>
+    role === "outdated" && health !== "down" && lagMs === undefined
+  )?.id;
 }

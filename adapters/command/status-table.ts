@@ -84,7 +84,11 @@ function headingOf(text: string): TableCell {
 
 /** Why writes fail, if they do. */
 function writeProblem({ primary, disputed, endpoints }: StatsResponse): string | undefined {
-  if (disputed) return `writes are refused: ${disputed.join(" and ")} each claim to be the primary`;
+  if (disputed) {
+    return `writes are refused: ${
+      disputed.join(" and ")
+    } each claim to be the primary; choose with: holdfast failover <id>`;
+  }
   const found = endpoints.find(({ id }) => id === primary);
   if (found === undefined) return "no primary";
   const isServing = found.health !== "down" && found.circuit === "closed";
@@ -137,6 +141,7 @@ function lagOf({ role, lagMs }: EndpointStats): string {
 
 /** The label in the STATE column. If several labels apply, the most important wins. */
 function stateOf(endpoint: EndpointStats): { readonly label: string; readonly colour: Colour } {
+  if (endpoint.disputed) return { label: "disputed", colour: "red" };
   if (endpoint.role === "outdated" || endpoint.role === "foreign") {
     return { label: endpoint.role, colour: "red" };
   }

@@ -18,6 +18,7 @@ export function statusOf(endpoint: EndpointStats): StatusLabel {
   if (endpoint.circuit === "isolated") return { tone: "manual", label: "Isolated" };
   if (endpoint.loginError !== undefined) return { tone: "down", label: "Refusing logins" };
   if (endpoint.health === "down") return { tone: "down", label: "Down" };
+  if (endpoint.disputed) return { tone: "down", label: "Disputed" };
   if (endpoint.role === "foreign") return { tone: "down", label: "Foreign" };
   if (endpoint.role === "outdated") return { tone: "warning", label: "Outdated" };
   if (endpoint.circuit === "open") return { tone: "down", label: "Unavailable" };
@@ -35,7 +36,7 @@ export function statusOf(endpoint: EndpointStats): StatusLabel {
 /** Whether the endpoint is in rotation, which includes slow start. */
 export function isInRotation(endpoint: EndpointStats): boolean {
   return !endpoint.draining && endpoint.circuit === "closed" && endpoint.health !== "down" &&
-    !endpoint.ejected &&
+    !endpoint.ejected && (!endpoint.disputed || endpoint.role === "primary") &&
     endpoint.role !== "foreign" && endpoint.role !== "outdated";
 }
 

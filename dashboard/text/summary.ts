@@ -29,7 +29,9 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
     return {
       tone: "down",
       text: "Writes are refused",
-      impact: `${list(disputed)} each claim to be the primary.`,
+      impact: `${
+        list(disputed)
+      } each claim to be the primary. Stop the wrong one, or choose with: holdfast failover <id>`,
     };
   }
   if (isUndiscovered(stats)) {

@@ -47,7 +47,7 @@ export function watchFaults(client: ClientState): void {
 }
 
 function faultOf(
-  { endpoints }: ClientState,
+  { endpoints, topology }: ClientState,
   endpoint: EndpointState,
 ): readonly [fault: string, because?: string | undefined] | undefined {
   const { health, circuit, member, lastError } = endpoint;
@@ -55,6 +55,9 @@ function faultOf(
   const isOpen = circuit.phase === "open" && !circuit.isTold;
   if (health.state === "down" || isOpen || hasOnlyFailed(endpoint)) {
     return [DOWN, failureOf(endpoint)];
+  }
+  if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
+    return ["is a second primary, so writes are refused"];
   }
   if (isBarred(member.role)) return [`is ${member.role}, and gets no calls`];
   // Without its primary a replica has nothing to replicate.

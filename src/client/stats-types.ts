@@ -43,6 +43,8 @@ export interface EndpointStats {
   readonly loginError?: string;
   /** Present while a replica lacks changes and applies none. */
   readonly replicationStopped?: boolean;
+  /** It is one of several running primaries between which nothing decides. The one that gets no reads has the role `unknown`. */
+  readonly disputed?: boolean;
   /** Whether outlier detection has ejected the endpoint. */
   readonly ejected: boolean;
   /**

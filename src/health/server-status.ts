@@ -24,6 +24,7 @@ export interface ServerStatus {
   readonly because: readonly string[];
   readonly loginError?: string;
   readonly replicationStopped?: boolean;
+  readonly disputed?: boolean;
   readonly health: HealthState;
   readonly ejected: boolean;
   readonly share: number;
@@ -57,6 +58,7 @@ export function statusOf(
     because: because(signs),
     ...(code !== undefined && { loginError: code }),
     ...(signs.hasStopped === true && { replicationStopped: true }),
+    ...(client.topology.disputed?.includes(endpoint.id) === true && { disputed: true }),
     health: isDown ? "down" : state === "alive" && isSuspect ? "suspect" : state,
     ejected: now < endpoint.ejectedUntil,
     // Half-open trials are no share of the load.

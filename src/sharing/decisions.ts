@@ -34,7 +34,9 @@ export function applyDecisions(
   if (isNew) sharedState.decisionNumber = record.number;
   const { topology: before, settings } = client;
   const seenByOthers = sightingsIn(before, record, settings.sharing.rules.evidenceMs);
-  const seen = isAlike(seenByOthers, before.seenByOthers) ? before : { ...before, seenByOthers };
+  const seen: Topology = isAlike(seenByOthers, before.seenByOthers)
+    ? before
+    : { ...before, seenByOthers };
   // A client that alone was cut off from the primary goes back to it.
   const isRefuted = seenByOthers?.primaryUntil !== undefined &&
     before.decision?.id !== record.primary?.id;

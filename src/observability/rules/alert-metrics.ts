@@ -89,6 +89,7 @@ export interface Standing {
   readonly circuit: CircuitPhase;
   /** Out of use, because it did worse than its peers (outlier detection). */
   readonly ejected: boolean;
+  readonly disputed?: boolean;
   readonly loginError?: string;
   readonly health: HealthState;
 }
@@ -99,10 +100,10 @@ export interface Standing {
  * closed.
  */
 export function isAvailable(
-  { draining, role, circuit, ejected, loginError, health }: Standing,
+  { draining, role, circuit, ejected, loginError, health, disputed }: Standing,
 ): boolean {
   return circuit === "closed" && !ejected && !draining && !isBarred(role) && !loginError &&
-    health !== "down";
+    health !== "down" && (disputed !== true || role === "primary");
 }
 
 /** What the metrics need of an endpoint's statistics. */

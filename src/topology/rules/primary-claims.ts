@@ -61,9 +61,6 @@ export function decideClaims(topology: Topology, now: number): Topology {
 function decideFirst(topology: Topology, now: number): Topology {
   for (const member of topology.members) {
     const leader = presentPrimary(topology, member);
-    if (leader === undefined && isOlderGenerationRight(topology, member, now)) {
-      return startEpoch(topology, { ...member, role: "primary" });
-    }
     const isOlder = isOlderClaim(topology, member, leader);
     // While a claim waited, another server of that generation or a newer one may have got the role.
     const isLate = isOlder ||
@@ -105,25 +102,6 @@ export function isReachedByOthers({ seenByOthers }: Topology, now: number): bool
 function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | undefined): boolean {
   const newest = Math.max(generationOf(topology), leader?.claim?.generation ?? 0);
   return claim !== undefined && claim.generation < newest;
-}
-
-/** Whether the epoch came from a restored backup: no endpoint has its data any more, and replicas follow this older one. */
-function isOlderGenerationRight(topology: Topology, member: Member, now: number): boolean {
-  const { endpoint, draining, generation, role, said } = member;
-  if (draining || endpoint.access !== "readWrite") return false;
-  if (role !== "outdated" || said?.report.role !== "primary" || generation === undefined) {
-    return false;
-  }
-  // Only its present report counts: the server may be gone, and its replicas with it.
-  if (said.at !== now || said.report.followers === undefined) return false;
-  if (generation >= generationOf(topology)) return false;
-  const others = topology.members.filter((m) => m !== member && m.role !== "foreign");
-  const words = others.map((m) => m.said?.report);
-  if (words.some((word) => (word?.timeline ?? word?.generation ?? 0) > generation)) return false;
-  const receiving = words.filter((word) => word?.receiving === true);
-  // A replica that does not report what it receives may follow another server.
-  return receiving.some((word) => word?.timeline === generation) ||
-    (said.report.followers > 0 && said.report.followers >= receiving.length);
 }
 
 /**

@@ -189,14 +189,14 @@ export function explainDispute(ids: readonly string[]): string {
 function explainUnproven(topology: Topology, member: Member, other: string): string {
   const leader = primaryOf(topology);
   const missing = missingTransactions(contestOf(topology, member, leader));
-  const lacks = missing > 0 ? `It lacks ${transactions(missing)} of ${other}, and no` : "No";
+  const lacks = missing > 0 ? ` and lacks ${transactions(missing)} of ${other}` : "";
   // One host of an endpoint cannot be removed.
   const orRemove = leader?.endpoint.host === undefined ? ", or remove its endpoint" : "";
   const ofLeader = leader?.absence === undefined
     ? `, and so does ${other}, of ${topology.epoch}`
     : `; ${other}, of ${topology.epoch}, does not answer`;
   return `It reports itself as the primary, of timeline ${member.generation}${ofLeader}. ` +
-    `${lacks} more replicas follow it: nothing is sent there. If it is a restored backup, or was promoted to ` +
+    `It counts as a copy${lacks}: nothing is sent there. If it is a restored backup, or was promoted to ` +
     "inspect its data, let no other client write to it, and make it from a new base backup before it is a replica again. If it " +
     `is the new primary, point the replicas at it and stop ${other}${orRemove}`;
 }

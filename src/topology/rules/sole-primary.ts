@@ -94,10 +94,11 @@ function rankOf({ lastPrimary, decision, members }: Topology, member: Member): n
   const isForeign = member.role === "foreign";
   if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
   if (decision?.id === member.endpoint.id) return OWN_ADDRESS;
-  if (!isForeign) return SAME_SYSTEM;
-  // After an upgrade another server may lead, and the former primary be its replica.
+  // After an upgrade or a restore another server may lead, and the former primary be its replica.
   const former = members.find(({ endpoint }) => endpoint.id === decision?.id);
-  return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
+  if (isForeign) return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
+  const { receiving, replayedTimeline, timeline = replayedTimeline } = former?.said?.report ?? {};
+  return receiving === true && timeline === member.generation ? OWN_ADDRESS : SAME_SYSTEM;
 }
 
 /** Whether it was seen as a replica, and became a primary after that time with all it had. */

@@ -66,6 +66,9 @@ describe("planOf()", () => {
     const { endpoints: [a, b] } = await fullStats();
     const [primary, replica] = [a, b] as [EndpointStats, EndpointStats]; // fullStats has two
     expect(planOf(primary, replica)).toMatch(/^a is up, so this is a switchover.* none is lost\.$/);
+    expect(planOf(primary, { ...replica, role: "unknown", disputed: true })).toContain(
+      "only a has are lost",
+    );
     const lost = planOf({ ...primary, health: "down" }, { ...replica, lagMs: 1_500 });
     expect(lost).toMatch(
       /^a is unavailable, so this is a failover.*unreplicated writes on a are lost.*1\.5 s behind/,

@@ -8,7 +8,16 @@ import { INSERT, Platform, writesOn } from "./platform.ts";
 
 const REFUSED = "UNAVAILABLE";
 
-type Action = "promote" | "stop" | "crash" | "freeze" | "resume" | "lead" | "toggleReadOnly";
+type Action =
+  | "housekeep"
+  | "archive"
+  | "promote"
+  | "stop"
+  | "crash"
+  | "freeze"
+  | "resume"
+  | "lead"
+  | "toggleReadOnly";
 
 /** Plays steps such as `b promote` or `a 20`, which makes 20 transactions. */
 async function play(history: string, count = 2, hasStore = false) {
@@ -46,6 +55,11 @@ test.each([
   ["a freeze, b promote, b 50, a resume, a 10", 2, "b", "b"],
   ["a freeze, b promote, b 5, a resume, a 50", 2, REFUSED, "b"],
   ["a freeze, b promote, b 1, a resume, a 1", 2, "b", "b"],
+  ["a archive, a freeze, b promote, b 5, a resume", 2, "b", "b"],
+  ["a archive, a freeze, b promote, b 5, a resume, a housekeep", 2, REFUSED, "b"],
+  ["a freeze, b promote, b 5, a resume, a housekeep", 3, REFUSED, "b"],
+  ["b promote, b housekeep", 2, REFUSED, "a"],
+  ["b promote, b housekeep, b archive, a 300", 2, "a", "a"],
   ["b promote", 3, "a", "a"],
   ["b promote, a 20, b 900", 3, REFUSED, "a"],
   ["b promote, b lead, a 300", 3, "b", "b"],

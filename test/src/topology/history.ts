@@ -23,6 +23,7 @@ export class Server {
   /** What a restart forgets. */
   #run: Node["facts"];
   #hasCrashed = false;
+  #archivers = 0;
 
   /** Joins `all`, as a replica of the first. */
   constructor(platform: Platform, all: Server[]) {
@@ -48,6 +49,18 @@ export class Server {
     this.#position += count * COMMIT_BYTES + (this.#hasWritten ? 0 : PAGE_BYTES);
     this.#hasWritten = true;
     this.#replicate();
+  }
+
+  /** Autovacuum, or a heartbeat in another database. */
+  housekeep(): void {
+    const hasWritten = this.#hasWritten;
+    this.write(150);
+    this.#hasWritten = hasWritten;
+  }
+
+  /** Attaches a WAL receiver that no client lists. */
+  archive(): void {
+    this.#archivers++;
   }
 
   promote(): void {
@@ -142,7 +155,7 @@ export class Server {
       generation: this.#timeline,
       position: this.#position,
       checkpointPosition: this.#checkpointPosition,
-      followers: this.#all.filter((one) => one.#source === this).length,
+      followers: this.#archivers + this.#all.filter((one) => one.#source === this).length,
       ...(isCounted && { hasWritten: this.#hasWritten }),
       ...(this.#readOnlyAt !== undefined &&
         { refusesWrites: true, readOnlyMs: this.#now - this.#readOnlyAt }),

@@ -30,7 +30,7 @@ const anyStep = fc.record({
   event: fc.constantFrom(...NAMES, "promote", "promote", "resume", "resume", "resume"),
   server: fc.nat(2),
   pauseMs: fc.constantFrom(...PAUSES_MS),
-  starts: fc.constantFrom("none", "idle", "probing", "watching", "undeclared", "sharing"),
+  starts: fc.constantFrom("none", "idle", "probing", "watching", "undeclared"),
   /** A bit for each client: the others sleep through this step. */
   sleepers: fc.oneof(fc.constant(0), fc.nat(4_095), fc.constant(4_095)),
 });
@@ -40,8 +40,9 @@ const anyHistory = fc.array(anyStep, { minLength: 3, maxLength: 12, size: "max" 
   steps.map((step, i) => i === 2 ? { ...step, event: "promote" as const, server: 1 } : step)
 );
 
+// Without a store, a client that saw a promotion goes by what it saw, and a later one cannot.
 test.each([2, 3])(
-  "clients never write to different ones of %i servers",
+  "clients of one store never write to different ones of %i servers",
   { timeout: 600_000 },
   async (count) => {
     let besideRival = 0;
@@ -50,12 +51,12 @@ test.each([2, 3])(
       async (steps) => {
         const p = new Platform();
         const { servers, endpoints } = replicated(p, count);
+        const store = new StagedStore(p.clock);
         const options = {
           idle: { probe: { intervalMs: 0 } },
           probing: {},
           watching: { probe: { intervalMs: 2_000 } },
           undeclared: {},
-          sharing: { store: new StagedStore(p.clock) },
         };
         const clients: Holdfast[] = [];
         for (const { event, server, pauseMs, starts, sleepers } of steps) {
@@ -64,7 +65,7 @@ test.each([2, 3])(
           await p.clock.advance(pauseMs + (event === "resume" || event === "restart" ? 6_000 : 0));
           if (starts !== "none") {
             clients.push(
-              p.create(endpoints(starts !== "undeclared"), options[starts]),
+              p.create(endpoints(starts !== "undeclared"), { ...options[starts], store }),
             );
           }
           const writes = clients.filter((_, i) => (sleepers >> i) % 2 === 0).map((db) =>

@@ -99,7 +99,7 @@ describe("a restored backup beside a running primary", () => {
     const [second] = secondPrimaries(heard);
     if (second === undefined) throw new Error("Nobody is told of");
     expect(stillPrimary(heard, second)).toMatch(
-      /timeline 2, and so does "a", of 1\. It lacks 150 transactions.*restored backup.*stop "a", or remove its endpoint/,
+      /timeline 2, and so does "a", of 1\. It counts as a copy and lacks 150 transactions.*restored backup.*stop "a", or remove its endpoint/,
     );
   });
 });
@@ -274,6 +274,7 @@ test("a primary wrongly marked as outdated is restored once no server has a newe
     [90, "c", replica(1, 600)],
     [90, "b", replica(1, 600)],
     [91, "a", primary(1, 600, { followers: 2 })],
+    [93, "a", primary(1, 600, { followers: 2 })],
   );
   expect(roles(ended)).toMatchObject({ a: "primary" });
   expect(ended.epoch).toBe(1);

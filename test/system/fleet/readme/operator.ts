@@ -15,7 +15,7 @@ export class Operator {
 
   /** Throws if the command fails. */
   async failOver(): Promise<void> {
-    const { code, stderr } = await this.#run("failover", "db2", "--from", "db1", "--yes");
+    const { code, stderr } = await this.#run("failover", "db2", "--yes");
     if (code !== 0) throw new Error(`holdfast failover exits with ${code}: ${stderr}`);
   }
 

@@ -78,6 +78,10 @@ export async function* compareReads(
   ) {
     warm = await clients.request("warm", read);
   }
+  // With a cookie it stays with a replica that is known to have the bookmark.
+  if (areReplicas && cookie !== undefined && classify(cluster, fresh) === "a current replica") {
+    return;
+  }
   yield* compareOutcomes(cluster, name, warm, fresh);
 }
 
@@ -87,6 +91,8 @@ export async function* compareStatus(scene: Scene): AsyncGenerator<Difference> {
     ask(scene, "warm", "status", freshStatus),
     ask(scene, "new", "status", freshStatus),
   ]);
+  // The new client's own checks may be the first to find something. The warm one learns it with its next sync.
+  if (!isDeepStrictEqual(warm, fresh)) await scene.world.delay(STEADY_MS);
   const warmAfterwards = statusOf(scene.clients.warm.stats());
   for (const field of Object.keys({ ...warm, ...fresh })) {
     if (fresh[field] === warm[field] || fresh[field] === warmAfterwards[field]) continue;

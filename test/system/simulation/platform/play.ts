@@ -7,7 +7,6 @@
  */
 
 import type { Random } from "../../../../src/ports/runtime.ts";
-import { FAR_MORE } from "../../../../src/topology/rules/choose-primary.ts";
 import type { PrimaryPolicy } from "../../../../src/topology/rules/primary-contest.ts";
 import { seeded } from "../../../support/virtual.ts";
 import type { Ended } from "../failover/play.ts";
@@ -160,14 +159,14 @@ class Run {
   }
 
   /**
-   * Whether a replica follows an old primary that has about as many transactions as its successor, or
+   * Whether a replica follows an old primary that has as many transactions as its successor, or
    * more. To a process without a past that successor looks like a restored backup.
    */
   #isAmbiguous(): boolean {
     const { lead, others } = this.#cluster;
     return others.some(({ upstream }) =>
       upstream?.isUp === true && upstream !== lead &&
-      lead.transactions - upstream.transactions <= FAR_MORE
+      lead.transactions <= upstream.transactions
     );
   }
 
