@@ -81,17 +81,17 @@ const TRANSACTIONS = "txid_snapshot_xmax(txid_current_snapshot())::text";
 const REPLICATED = "extract(epoch from pg_last_xact_replay_timestamp()) * 1000";
 const WRITTEN = "case when not standby then (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::text end";
 /**
- * Whether a primary has changed rows itself: replay counts none, and a crash resets the counters. Before PostgreSQL 15
+ * How many rows a primary has changed itself: replay counts none, and a crash resets the counters. Before PostgreSQL 15
  * the question would wait for the statistics collector. What ANALYZE writes is left out: the rows of `pg_statistic`,
  * `pg_statistic_ext_data` and their TOAST tables, whose OIDs are fixed.
  */
-const HAS_WRITTEN = `case when not standby and current_setting('server_version_num')::int >= 150000
+const CHANGED_ROWS = `case when not standby and current_setting('server_version_num')::int >= 150000
     and current_setting('track_counts') = 'on' then (
-    select pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) > (
+    select pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) - (
       select sum(pg_stat_get_tuples_inserted(id) + pg_stat_get_tuples_updated(id) + pg_stat_get_tuples_deleted(id))
       from unnest('{2619,2840,3429,3430}'::oid[]) as id)
     from pg_database where datname = current_database()
-  ) end`;
+  )::text end`;
 /** The time of the last checkpoint, if no transaction has written since. ALTER DATABASE would be one. */
 const UNCHANGED_SINCE =
   `(select extract(epoch from checkpoint_time) * 1000 from pg_control_checkpoint()
@@ -119,7 +119,7 @@ const ROLE_PARTS = {
   replayedPosition: REPLAYED_POSITION,
   subscribes: "exists (select from pg_subscription)",
   databaseRefuses: DATABASE_REFUSES,
-  hasWritten: HAS_WRITTEN,
+  changedRows: CHANGED_ROWS,
   checkpointPosition:
     "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
   reloadedAt: "extract(epoch from pg_conf_load_time()) * 1000",
@@ -289,6 +289,15 @@ function inspection(
   };
 }
 
+/** A former primary keeps its counters as a standby. More rows than bytes of WAL since the promotion are such a count. */
+function ownWrites(
+  { changedRows, position, replayedPosition }: Reported,
+): Pick<RoleReport, "hasWritten"> {
+  const walBytes = Number(position) - Number(replayedPosition ?? 0);
+  if (typeof changedRows !== "string" || Number(changedRows) > walBytes) return {};
+  return { hasWritten: Number(changedRows) > 0 };
+}
+
 function roleReport(recovering: unknown, reported: Reported): RoleReport {
   const identity = {
     ...(typeof reported.system === "string" ? { system: reported.system } : {}),
@@ -296,7 +305,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
     ...numbers(reported, ["transactions", "replicatedAt", "reportedAt", "replayedPosition"]),
   };
   if (recovering !== true) {
-    const { hasWritten, replayedPosition } = reported;
+    const { replayedPosition } = reported;
     const hasStreamed = Number(reported.receivedPosition) > 0;
     // A primary keeps its last replayed position until a restart. Crash recovery leaves one too, but neither of these.
     const isPromoted = hasStreamed || "replicatedAt" in identity;
@@ -305,7 +314,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       role: "primary",
       ...identity,
       ...readOnlyMode(reported),
-      ...(typeof hasWritten === "boolean" && !hasCrashed ? { hasWritten } : {}),
+      ...(hasCrashed ? {} : ownWrites(reported)),
       ...numericField("startedAt", Number(identity.server) * 1_000),
       ...(typeof reported.subscribes === "boolean" ? { isSubscriber: reported.subscribes } : {}),
       ...numbers(reported, ["generation", "followers", "position", "checkpointPosition"]),

@@ -86,7 +86,9 @@ function acceptedDecisions(
     const wasPrimary = last === undefined ? role !== undefined : decision === last;
     return one !== primary && wasPrimary && role?.role !== "replica" && !answers(one.told);
   });
-  const isAgreed = unheard.every((one) => isDownForAll(cluster, one, reporter, next.at, terms));
+  const isAgreed = unheard.every((one) =>
+    isDownForAll(cluster, one, { reporter, decidedAt: next.at }, terms)
+  );
   if (!isAgreed && next.reason !== "commanded") return undefined;
 
   const decisionFor = (one: Subject): Decision | undefined => {
@@ -116,8 +118,7 @@ function answers({ saw, silent }: EndpointReport): boolean {
 function isDownForAll(
   { fleet }: Cluster,
   { stored, told }: Subject,
-  reporter: string,
-  decidedAt: number,
+  { reporter, decidedAt }: { readonly reporter: string; readonly decidedAt: number },
   { now, roundMs }: Terms,
 ): boolean {
   const { circuit, heldSince, suspicion, answeredAt = -Infinity } = stored;

@@ -34,6 +34,8 @@ test.skipIf(whyNoCluster())(
     expect(await inspect(primary)).toMatchObject({ followers: 0 });
 
     await copy.promote();
+    // It was copied from a stopped primary, with that one's counters.
+    await copy.query("select pg_stat_reset()");
     await copy.query("create table heartbeat as select 1", [], { database: "template1" });
     await copy.query("vacuum analyze");
     const counted =

@@ -30,7 +30,10 @@ export async function withReplacedPrimary(options: Partial<HoldfastOptions> = {}
   await s.clock.runUntil(earlier.query("select 0"));
   await s.clock.runUntil(earlier.close());
   // As an earlier release leaves the store: with roles, and without a decision.
-  const endpoints = s.store.cluster.endpoints.map(({ decision: _, ...endpoint }) => endpoint);
+  const endpoints = s.store.cluster.endpoints.map((one) => {
+    const { decision: _, ...endpoint } = one;
+    return endpoint;
+  });
   s.store.cluster = { ...s.store.cluster, endpoints };
   return { ...s, db: s.isolate(options) };
 }

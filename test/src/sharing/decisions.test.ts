@@ -33,7 +33,14 @@ function fleet(count = 2) {
   }
   const record = () => store.cluster.endpoints.map(({ decision }) => decision?.reason);
   const [a, b] = servers;
-  return { p, a, b, servers, endpoints, store, create, writeOnce, traffic, record };
+  async function failOverAndReturn(warm: Holdfast): Promise<void> {
+    a.freeze();
+    b.promote();
+    await traffic(20, warm);
+    a.resume();
+    a.write(300);
+  }
+  return { p, a, b, failOverAndReturn, endpoints, store, create, writeOnce, traffic, record };
 }
 
 /** `a` is silent, and a warm client has followed `b`. */
@@ -141,7 +148,7 @@ describe("an old or lost record", () => {
   test.each(["lost", "set back"])(
     "is restored by a warm client if the store is %s",
     async (how) => {
-      const { a, b, store, create, traffic, writeOnce } = fleet();
+      const { failOverAndReturn, store, create, traffic, writeOnce } = fleet();
       const warm = create();
       await traffic(3, warm);
       const backup = how === "lost" ? emptyCluster("anew") : store.cluster;
@@ -158,15 +165,11 @@ describe("an old or lost record", () => {
   );
 
   test("is not replaced by a client that has slept through the failover", async () => {
-    const { p, a, b, create, traffic, record } = fleet();
+    const { p, failOverAndReturn, create, traffic, record } = fleet();
     const [warm, sleeper] = [create(), create({ probe: { intervalMs: 0 } })];
     await traffic(1, warm, sleeper);
     await traffic(900, warm);
-    a.freeze();
-    b.promote();
-    await traffic(20, warm);
-    a.resume();
-    a.write(300);
+    await failOverAndReturn(warm);
     await traffic(15, warm);
     expect((await p.write(sleeper)).by).toBe("b");
     expect(record()).toEqual(["replaced", "promoted"]);

@@ -66,7 +66,7 @@ export function toStored(cluster: Cluster): object {
   });
   const records = recordIds(alerts, changes).map((id) => ({ id }));
   const decisions = decisionIds(rest.endpoints).map((id) => ({ id }));
-  const endpoints = rest.endpoints.map(({ decision: _, ...endpoint }) => endpoint);
+  const endpoints = rest.endpoints.map((endpoint) => ({ ...endpoint, decision: undefined }));
   return { ...rest, endpoints: [...endpoints, ...rows, ...decisions, ...records] };
 }
 

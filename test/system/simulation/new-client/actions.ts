@@ -112,7 +112,7 @@ export const ACTIONS: Readonly<Record<ActionName, Action>> = {
     run: (server) => server.hasHeartbeat = true,
   },
   walReceiver: {
-    weight: (server) => when(server.isPrimary && !server.hasUnlistedReceiver, 4),
+    weight: ({ isPrimary, hasUnlistedReceiver }) => when(isPrimary && !hasUnlistedReceiver, 4),
     run: (server) => server.hasUnlistedReceiver = true,
   },
   checkpoint: {
