@@ -373,7 +373,7 @@ export class Holdfast implements AsyncDisposable {
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
     return await forCaller(
-      changePrimary(this.#client, from, to, { ...options, isFailback: false }),
+      changePrimary(this.#client, from, to, options ?? {}),
     );
   }
 

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { FailoverError, UsageError } from "../../src/errors.ts";
+import { UsageError } from "../../src/errors.ts";
+import type { ChangeOptions } from "../../src/failover/switchover.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Command, Snapshot } from "../../src/model/shared-state.ts";
 
@@ -25,20 +26,15 @@ export async function runCommand(
   await db.tick();
   await db.discover();
   const { primary, disputed, endpoints } = db.stats();
-  const roleOf = (id: string) => endpoints.find((one) => one.id === id)?.role;
+  const isOutdated = endpoints.some(({ id, role }) => id === change.from && role === "outdated");
   if (primary === change.to) {
     // Nothing is promoted. Beside a replica the command chooses nothing either, and a later failback would reverse a
     // change that never happened.
     return command.type === "failback" || disputed !== undefined ||
-      roleOf(change.from) === "outdated";
+      isOutdated;
   }
-  if (command.type === "failback" && roleOf(change.to) === "outdated") {
-    throw new FailoverError(
-      `Cannot fail back: endpoint "${change.to}" does not follow the primary. Make it a replica first`,
-      { endpoint: change.to },
-    );
-  }
-  await db.failover(change.from, change.to);
+  const options: ChangeOptions = { isFailback: command.type === "failback" };
+  await db.failover(change.from, change.to, options);
   return true;
 }
 

@@ -29,9 +29,9 @@ import { requestCheck } from "../health/probes/requests.ts";
 const DEMOTE_TIMEOUT_MS = 60_000;
 
 export interface ChangeOptions {
-  readonly timeoutMs?: number | undefined;
-  /** Nobody has named the target. */
-  readonly isFailback: boolean;
+  readonly timeoutMs?: number;
+  /** Nobody has named the target. A coordinator passes this through `db.failover`. */
+  readonly isFailback?: boolean;
 }
 
 /** Makes `to` the primary. `isChoice`: both already ran as primaries. Rejects with a `FailoverError`. */

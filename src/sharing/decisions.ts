@@ -13,6 +13,8 @@ import { RECENT_MS } from "../topology/rules/primary-contest.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { CachedSnapshot } from "./rules/merge.ts";
+import { readBy } from "./rules/read-json.ts";
+import { HISTORY } from "./rules/read-wire.ts";
 import { hasRejoined } from "./rules/record-decision.ts";
 import {
   type DecisionRecord,
@@ -81,17 +83,23 @@ export function proposedDecisions(
   const { role, claim, said, absence, bar } = findMember(topology, decision.id) ?? {};
   // Only what the primary itself has confirmed is proposed.
   if (role !== "primary" || claim === undefined || absence || bar) return proposed;
+  if (!isStorable(decision)) return proposed;
   const isRecorded = record.primary !== undefined &&
     isSamePrimary(topology, decision, record.primary);
   if (!isRecorded && (said?.at ?? 0) < (record.primary?.at ?? -Infinity)) return proposed;
   for (const member of topology.members) {
     const own = currentBar(member);
-    if (own !== undefined && lacksBar(record, member.endpoint.id, own)) {
+    if (own !== undefined && isStorable(own) && lacksBar(record, member.endpoint.id, own)) {
       proposed.set(member.endpoint.id, own);
     }
   }
   const { id, ...primary } = decision;
   return isRecorded && proposed.size === 0 ? proposed : proposed.set(id, primary);
+}
+
+/** A connector of the user's may report identifiers that the store would drop. They would be proposed for ever. */
+function isStorable(decision: Decision): boolean {
+  return isSameHistory(decision, readBy(HISTORY, decision));
 }
 
 /** The member's bar, as of its last report. */

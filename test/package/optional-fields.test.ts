@@ -26,6 +26,7 @@ const SET_OTHERWISE: readonly string[] = [
   "PoolParts.waitUntil",
   "Standing.loginError",
   "Waiter.sendEarly",
+  "Standing.disputed",
 ];
 
 /** Where the values of fields come from. A field is known by the place of its declaration. */

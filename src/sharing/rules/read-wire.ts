@@ -92,7 +92,7 @@ export function toDecisionReason(value: unknown): Decision["reason"] | undefined
 }
 
 /** The identifier becomes part of a stored id. PostgreSQL's has up to 20 characters. */
-const HISTORY: Schema<History> = {
+export const HISTORY: Schema<History> = {
   system: matching(/^[\w-]{1,20}$/),
   generation: [readCount, REQUIRED],
 };

@@ -6,7 +6,7 @@
  * What is known of the server decides how long the former primary may still come back:
  *
  * - A replica that was promoted while the primary was gone is followed at once, and so is another
- *   cluster at the primary's own address.
+ *   cluster at the primary's own address, and a server that the former primary now replicates from.
  * - An older timeline at the primary's own address is followed once the address has settled.
  * - Any other one (an old primary, a restored backup, another cluster) has to wait, and is not
  *   followed as long as a replica receives changes from the primary. Another cluster is a stand-in
@@ -88,6 +88,7 @@ const OTHER_SYSTEM = 0;
 const SAME_SYSTEM = 1;
 const OWN_ADDRESS = 2;
 const PROMOTED = 3;
+const FOLLOWED = 4;
 
 /** How clearly the platform has chosen this server. */
 function rankOf({ lastPrimary, decision, members }: Topology, member: Member): number {
@@ -98,7 +99,9 @@ function rankOf({ lastPrimary, decision, members }: Topology, member: Member): n
   const former = members.find(({ endpoint }) => endpoint.id === decision?.id);
   if (isForeign) return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
   const { receiving, replayedTimeline, timeline = replayedTimeline } = former?.said?.report ?? {};
-  return receiving === true && timeline === member.generation ? OWN_ADDRESS : SAME_SYSTEM;
+  const { generation, followers = 0 } = reportOf(member);
+  const isFollowed = receiving === true && followers > 0 && (timeline ?? generation) === generation;
+  return isFollowed ? FOLLOWED : SAME_SYSTEM;
 }
 
 /** Whether it was seen as a replica, and became a primary after that time with all it had. */
@@ -112,6 +115,7 @@ function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): 
   if (isSameServer(lastPrimary?.report, reportOf(member)) && !member.bar) {
     return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
   }
+  if (rankOf(topology, member) === FOLLOWED && (member.generation ?? 0) < topology.epoch) return 0;
   // A restart of the process ends a refusal, whatever its store has recorded.
   if (policy.onHistoryChange === "refuse" && (lastPrimary || !decision)) return Infinity;
   // Only replicas have said which database is meant.
@@ -126,7 +130,7 @@ function platformMs(topology: Topology, member: Member): number {
   const rank = rankOf(topology, member);
   const epoch = generationOf(topology);
   if (refusesWrites === true) return BRIEF_MS;
-  if (rank === PROMOTED) return 0;
+  if (rank >= PROMOTED) return 0;
   if (rank === OWN_ADDRESS) return member.role !== "foreign" && generation < epoch ? SETTLE_MS : 0;
   const hasBetter = followers === 0 &&
     replicasOf(topology).some((m) =>

@@ -152,11 +152,7 @@ describe("an old or lost record", () => {
       const warm = create();
       await traffic(3, warm);
       const backup = how === "lost" ? emptyCluster("anew") : store.cluster;
-      a.freeze();
-      b.promote();
-      await traffic(20, warm);
-      a.resume();
-      a.write(300);
+      await failOverAndReturn(warm);
       await traffic(40, warm);
       store.cluster = backup;
       await traffic(how === "lost" ? 12 : 80, warm);
@@ -245,3 +241,13 @@ test("of two primaries in dispute, neither is called outdated", async () => {
     await p.clock.runUntil(db.close());
   }
 });
+
+test.each([["1", 1], [crypto.randomUUID(), 0]])(
+  "a healthy primary is proposed at most once: case %#",
+  async (system, proposals) => {
+    const { p, store, traffic } = fleet();
+    const connector = Object.assign(p.node("primary"), { system });
+    await traffic(60, await p.open([{ id: "a", connector }], { store }));
+    expect(store.reports.filter(({ proposal }) => proposal)).toHaveLength(proposals);
+  },
+);

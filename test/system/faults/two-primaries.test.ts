@@ -47,6 +47,14 @@ describe.skipIf(whyNoCluster())("a new client", { timeout: 60_000 }, () => {
     s.a.freeze();
     await s.b.promote();
     await commit(s.b, 1);
+    // Until the server has counted the row, that commit could be housekeeping, and writes are refused.
+    await expect.poll(
+      () =>
+        s.b.query(
+          "select from pg_stat_database where datname = current_database() and tup_inserted > 0",
+        ),
+      { timeout: 30_000 },
+    ).toHaveLength(1);
     s.a.thaw();
     expect(await firstWrite(s)).toBe("db2");
   });

@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import { FROZEN } from "./events.ts";
 import type { CheckedCall } from "./history.ts";
 import { faultsOf } from "./judge.ts";
-import { shortTable } from "./tables.ts";
+import { SETUPS } from "./setups.ts";
+import { shortTable, timesTable } from "./tables.ts";
 
 const READ: CheckedCall = {
   setup: { name: "node", program: "node", store: "none" },
@@ -33,13 +34,13 @@ test("accepts a slow read, a failed write in a failover, and any result of the b
   ])).toEqual([]);
 });
 
-test("the short table counts the time of failed reads, and not that of writes", () => {
-  const frozen = { ...READ, phase: { name: FROZEN } };
-  const table = shortTable([READ, frozen, { ...frozen, ms: 5_000, error: "timeout" }, {
+test("the tables count the time of failed reads, and not that of writes", () => {
+  const healthy = { ...READ, setup: SETUPS[0] ?? READ.setup };
+  const frozen = { ...healthy, phase: { name: FROZEN } };
+  const calls = [healthy, frozen, { ...frozen, ms: 5_000, error: "timeout" }, {
     ...frozen,
     key: "a",
-  }]);
-  expect(table.replaceAll(/ +/g, " ")).toContain(
-    "| holdfast, no store | 1 of 3 | 0 of 1 | 1 | 10 → 2,505 ms | |",
-  );
+  }];
+  expect(shortTable(calls).replaceAll(/ +/g, " ")).toContain("| 1 of 3 | 0 of 1 | 1 |");
+  expect(timesTable(calls).rows[0]).toContain("10 → 2,505 ms");
 });

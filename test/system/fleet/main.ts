@@ -106,22 +106,36 @@ function whyNoServers(setups: readonly Setup[]): string | undefined {
   return whyNoCluster() ?? (setups.some(needsRedis) ? whyNoRedis() : undefined);
 }
 
-/** Prints the tables and returns the faults. Progress goes to stderr. */
-async function run({ events, setups, distances }: Selection): Promise<string[]> {
-  const missing = whyNoServers(setups);
-  if (missing !== undefined) return [missing];
+interface Run extends Pick<Selection, "setups"> {
+  readonly name: string;
+  readonly event: Parameters<typeof play>[0];
+}
+
+/** Plays each run at each distance. Progress goes to stderr. */
+async function playEach(runs: readonly Run[], distances: Selection["distances"]) {
   const calls: CheckedCall[] = [];
   const unfinished: string[] = [];
-  for (const event of events) {
+  for (const { name, event, setups } of runs) {
     for (const distance of distances) {
-      console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${event}, ${distance}`);
+      console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${name}, ${distance}`);
       try {
-        calls.push(...await play(EVENTS[event], { setups, distance }));
+        calls.push(...await play(event, { setups, distance }));
       } catch (error) {
-        unfinished.push(`${event}, ${distance} did not finish: ${String(error)}`);
+        unfinished.push(`${name}, ${distance} did not finish: ${String(error)}`);
       }
     }
   }
+  return { calls, unfinished };
+}
+
+/** Prints the tables and returns the faults. */
+async function run({ events, setups, distances }: Selection): Promise<string[]> {
+  const missing = whyNoServers(setups);
+  if (missing !== undefined) return [missing];
+  const { calls, unfinished } = await playEach(
+    events.map((name) => ({ name, event: EVENTS[name], setups })),
+    distances,
+  );
   mkdirSync(join(ROOT, ".tmp"), { recursive: true });
   writeFileSync(join(ROOT, ".tmp", "fleet.json"), JSON.stringify(calls));
   console.log(`\n${detailedTable(calls)}\n\n${shortTable(calls)}\n`);
@@ -132,18 +146,8 @@ async function run({ events, setups, distances }: Selection): Promise<string[]> 
 async function measure({ setups, distances, updates }: Selection): Promise<string[]> {
   const missing = whyNoServers(setups);
   if (missing !== undefined) return [missing];
-  const calls: CheckedCall[] = [];
-  const unfinished: string[] = [];
-  for (const setup of setups) {
-    for (const distance of distances) {
-      console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${setup.name}, ${distance}`);
-      try {
-        calls.push(...await play(timedPhases, { setups: [setup], distance }));
-      } catch (error) {
-        unfinished.push(`${setup.name}, ${distance} did not finish: ${String(error)}`);
-      }
-    }
-  }
+  const runs = setups.map((setup) => ({ name: setup.name, event: timedPhases, setups: [setup] }));
+  const { calls, unfinished } = await playEach(runs, distances);
   const table = timesTable(calls);
   console.log(`\n${detailedTable(calls)}\n\n${textOf(table)}\n`);
   if (updates) writeOrCheck(table);

@@ -274,7 +274,6 @@ test("a primary wrongly marked as outdated is restored once no server has a newe
     [90, "c", replica(1, 600)],
     [90, "b", replica(1, 600)],
     [91, "a", primary(1, 600, { followers: 2 })],
-    [93, "a", primary(1, 600, { followers: 2 })],
   );
   expect(roles(ended)).toMatchObject({ a: "primary" });
   expect(ended.epoch).toBe(1);
