@@ -52,7 +52,9 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   const reported = chosenByReports(rivals);
   const isSeen = wasSeenThroughout(older, newer);
   const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
-  if (isCopy) return reported === newer ? chosenBesideCopy(rivals) : older;
+  // It had more transactions as a replica, so it is a restored backup.
+  const isSetBack = newer.claim?.hadMore === true && newer.role !== "primary";
+  if (isCopy || isSetBack) return reported === newer ? chosenBesideCopy(rivals) : older;
   if (isSeen) return reported ?? (isRestored(newer) ? older : newer);
   // Without start times no later report could decide.
   return reported ?? (reportOf(older).startedAt === undefined ? older : undefined);
@@ -71,11 +73,11 @@ function chosenBesideCopy(rivals: Rivals): Member | undefined {
 
 /** Whether the older one answered this client from before the promotion until after it. */
 function wasSeenThroughout(older: Member, newer: Member): boolean {
-  const { since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
+  const { since = 0, replicaAt = -Infinity } = newer.claim ?? {};
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
   const { busySince = Infinity, busyUntil = 0 } = older.load;
   const seenAt = busySince <= replicaAt + CONFIRMED_MS ? Math.max(busyUntil, replicaAt) : replicaAt;
-  const isCovered = since - seenAt <= CONFIRMED_MS || hadMore === true ||
+  const isCovered = since - seenAt <= CONFIRMED_MS ||
     (isRestored(newer) && reportOf(newer).startedAt !== undefined);
   return isCovered && Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt;
 }
@@ -100,12 +102,11 @@ function chosenByReports(rivals: Rivals): Member | undefined {
   if (isSubscriber === true && reportOf(older).isSubscriber === false) return older;
   if (isRestored(newer) && lead > 0) return hasWritten === true ? undefined : older;
   // Replicas that nobody has repointed return to an old primary.
-  const isInDoubt = isFollowed ? lead >= 0 || !isInUse(newer) : lead > 0 && hasOutlivedFork(rivals);
-  if (!hasRunSinceFork && !isInDoubt) return newer;
+  const hasGoneOn = hasRunSinceFork || hasOutlivedFork(rivals);
+  const isSuccessor = lead < 0 && isInUse(newer) && !isRestored(newer) && !hasGoneOn;
+  if (isFollowed ? isSuccessor : !hasGoneOn || (!hasRunSinceFork && lead <= 0)) return newer;
   if (!isInUse(newer)) {
-    if (isFollowed) {
-      return lead >= 0 && (hasRunSinceFork || hasOutlivedFork(rivals)) ? older : undefined;
-    }
+    if (isFollowed) return lead >= 0 && hasGoneOn ? older : undefined;
     return lead > 0 && hasRunSinceFork && !isFenced(older, newer) ? older : undefined;
   }
   if (isFenced(older, newer) && lead < 0 && (!isFollowed || isLasting(older))) return newer;
@@ -157,10 +158,10 @@ function isLasting({ said, trend, endpoint }: Member): boolean {
     endpoint.host?.needsWrites === true;
 }
 
-/** Whether it may have taken a write. A former primary, or a copy of a stopped one, has kept its counters of rows. */
+/** Whether it may have taken a write. */
 function isInUse(member: Member): boolean {
   const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(member);
-  return hasWritten !== false && position - forkedAt > PROMOTION_BYTES;
+  return hasWritten ?? position - forkedAt > PROMOTION_BYTES;
 }
 
 /** PostgreSQL does not tell when it was promoted: after its start, and after the last commit that it replayed. */

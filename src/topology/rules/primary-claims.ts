@@ -89,8 +89,9 @@ function isAccepted(contest: Contest, isOlderReached: boolean): boolean {
   if (older?.claim !== undefined && older.absence === undefined) {
     return choosePrimary({ ...contest, older }) === newer;
   }
-  if (isOlderReached || (hasLost(newer) && older?.said === undefined)) return false;
   const lead = followersLead(contest);
+  // Without the primary's report nothing shows what a barred server lacks.
+  if (isOlderReached || (hasLost(newer) && (older ? !older.said : lead <= 0))) return false;
   return lead === 0 ? !lacksAny(contest) : lead > 0;
 }
 

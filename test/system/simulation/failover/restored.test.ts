@@ -17,6 +17,10 @@ const FOUND = [
   208_939,
   // What replicas had was not counted by a process that had just begun.
   101_891,
+  // A server that had been barred was not followed when the former primary became its replica.
+  61,
+  // A restored backup with a few more transactions won against a primary that had its replicas.
+  98,
 ];
 
 test(
