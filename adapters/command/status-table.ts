@@ -87,7 +87,7 @@ function writeProblem({ primary, disputed, endpoints }: StatsResponse): string |
   if (disputed) {
     return `writes are refused: ${
       disputed.join(" and ")
-    } each claim to be the primary; choose with: holdfast failover <id>`;
+    } each claim to be the primary (holdfast failover <id> chooses one)`;
   }
   const found = endpoints.find(({ id }) => id === primary);
   if (found === undefined) return "no primary";

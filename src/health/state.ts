@@ -123,6 +123,8 @@ export interface SharedMonitoring {
   isMonitoredElsewhere(endpoint: HealthEndpoint): boolean;
   /** How long the first probe waits for the other processes' results. */
   waitMs(): number;
+  /** Whether this process lacks the shared state, and a request for it is under way. */
+  isLoading(): boolean;
   /** This process has a new figure of the replica's lag. */
   onLagMeasured(endpoint: HealthEndpoint): void;
 }

@@ -19,6 +19,7 @@ import { hasRejoined } from "./rules/record-decision.ts";
 import {
   type DecisionRecord,
   isSamePrimary,
+  overlooksBar,
   recordIn,
   takeOver,
   withOutdated,
@@ -42,8 +43,13 @@ export function applyDecisions(
   // A client that alone was cut off from the primary goes back to it.
   const isRefuted = seenByOthers?.primaryUntil !== undefined &&
     before.decision?.id !== record.primary?.id;
-  const taken = isNew || isRefuted ? takeOver(seen, record, settings.recovery) : seen;
+  const wasLost = (sharedState.decisionOrigin ?? cached.origin) !== cached.origin;
+  const applies = wasLost && overlooksBar(seen, record) ? false : isNew || isRefuted;
+  const taken = applies ? takeOver(seen, record, settings.recovery) : seen;
   updateTopology(client, { type: "recorded", topology: withOutdated(taken, record) });
+  if (record.primary && record.primary.id === taken.decision?.id) {
+    sharedState.decisionOrigin = cached.origin;
+  }
   return record;
 }
 

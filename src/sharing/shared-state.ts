@@ -46,6 +46,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     hasNews: false,
     isApplying: false,
     decisionNumber: 0,
+    decisionOrigin: undefined,
     lastProposal: "",
     prober: "none",
     leaseAt: -Infinity,

@@ -112,6 +112,8 @@ export interface SharedState {
   lastRoleCommand?: { readonly origin: string; readonly number: number } | undefined;
   /** The number of the latest record of decisions that this process has seen; 0: none. */
   decisionNumber: number;
+  /** The `origin` of the store when its record last had this process's primary. */
+  decisionOrigin: string | undefined;
   /** A summary of the last proposal for which a sync was brought forward. */
   lastProposal: string;
   /** Which process monitors the endpoints for all, where a lease elects one. */

@@ -10,7 +10,14 @@ import { noteProposal } from "./decisions.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
-import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
+import {
+  coldStartWaitMs,
+  isFresh,
+  isSteady,
+  isStoreWell,
+  isSyncDue,
+  isSyncing,
+} from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { hasLagNews, measureLag, reportLagNews, unconfirmedStops } from "./shared-lag.ts";
 import { newsDueAt, sync } from "./sync.ts";
@@ -44,6 +51,11 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.refreshSharedState = (scope, isUrgent) => refresh(scope, sharedState, isUrgent);
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
+    isLoading() {
+      const now = client.runtime.clock.now();
+      return !isFresh(sharedState, now) && isStoreWell(sharedState) &&
+        isSyncing(client, sharedState, now);
+    },
     waitMs: () => coldStartWaitMs(client),
     onLagMeasured(endpoint: SharingEndpoint) {
       if (!hasLagNews(sharedState, endpoint)) return;

@@ -7,7 +7,13 @@
 import type { RoleEventRecord } from "../model/role-event.ts";
 import { noteReplacedPrimaries } from "./replaced-primary.ts";
 import { historyChange } from "./rules/history.ts";
-import { generationOf, type Member, shownRole } from "../model/topology.ts";
+import {
+  generationOf,
+  type LastPrimary,
+  type Member,
+  shownRole,
+  type Topology,
+} from "../model/topology.ts";
 import { followTopology } from "./replication-positions.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
@@ -21,8 +27,11 @@ export function updateTopology(
   client.topology = stepTopology(before, event, at, client.settings.recovery);
   // The first member changes nobody's role.
   if (client.topology === before || before.members.length === 0) return;
-  const mayHaveLost = before.lastPrimary !== undefined || before.members.length > 1;
-  const history = mayHaveLost ? historyChange(before, client.topology, at) : undefined;
+  const lastPrimary = before.lastPrimary ?? recordedPrimary(before);
+  const mayHaveLost = lastPrimary !== undefined || before.members.length > 1;
+  const history = mayHaveLost
+    ? historyChange({ ...before, lastPrimary }, client.topology, at)
+    : undefined;
   if (history !== undefined) {
     client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }
@@ -53,6 +62,13 @@ export function updateTopology(
   for (const change of changes) client.bus.emit(change);
   if (history !== undefined) client.bus.emit(history);
   client.afterTopologyChange?.();
+}
+
+/** What a client that has met no primary knows of the last one from its store. */
+function recordedPrimary({ decision }: Topology): LastPrimary | undefined {
+  if (decision?.system === undefined) return undefined;
+  const { id, system, generation, at } = decision;
+  return { id, report: { role: "primary", system, generation }, at, writableAt: at };
 }
 
 /** Whether an operator or a failover made the change, here or in another process. */

@@ -23,6 +23,7 @@ import {
   RENEW_MS,
   rivalsOf,
 } from "../../topology/rules/confirmation.ts";
+import { runningPrimaries } from "../../topology/rules/members.ts";
 import { CONFIRMED_MS } from "../../topology/rules/primary-contest.ts";
 import { explainDispute } from "../../topology/rules/rejoin-status.ts";
 import { unsent } from "../local-failure.ts";
@@ -76,7 +77,7 @@ function refusalOf(operation: Operation): Error | undefined {
 function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): boolean {
   const { client: { endpoints, topology }, pending: { confirmation } } = scope;
   const rivals = rivalsOf(primary, endpoints.values());
-  const isOpen = isInDoubt(primary, rivals, now) ||
+  const isOpen = isInDoubt(primary, rivals, now) || awaitsRecord(scope) ||
     awaitedReports(topology, primary, rivals).length > 0;
   const at = isOpen ? -Infinity : confirmedAt(primary, rivals);
   confirmation.topology = topology;
@@ -91,6 +92,12 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
   }
   confirmation.renewAt = Math.min(now + MIN_INTERVAL_MS, at + CONFIRMED_MS);
   return now < confirmation.renewAt;
+}
+
+/** Beside a second primary, the store's decision is worth more than the cold wait: its request has `sharing.timeoutMs`. */
+function awaitsRecord({ client }: CallScope): boolean {
+  return client.sharedMonitoring?.isLoading() === true &&
+    runningPrimaries(client.topology).length > 1;
 }
 
 function isInDoubt(
@@ -244,7 +251,7 @@ function askWhatIsOpen(
     const endpoint = endpoints.get(id);
     if (endpoint !== undefined && isAsking(endpoint)) isOpen = true;
   }
-  if (!isInDoubt(primary, rivals, now)) return isOpen;
+  if (!isInDoubt(primary, rivals, now)) return isOpen || awaitsRecord(scope);
   for (const rival of rivals.filter(isUnheard)) {
     if (now - (asked.get(rival)?.askedAt ?? -Infinity) < MIN_INTERVAL_MS) continue;
     asked.delete(rival);

@@ -95,6 +95,13 @@ export function withOutdated(topology: Topology, { entries }: DecisionRecord): T
   });
 }
 
+/** Of a store that has lost its data: whether its new record has guessed at what the lost one had decided. */
+export function overlooksBar(topology: Topology, { primary }: DecisionRecord): boolean {
+  if (primary?.reason !== "found" && primary?.reason !== "promoted") return false;
+  const target = findMember(topology, primary.id);
+  return target !== undefined && hasLost(target) && isSameHistory(primary, target.bar);
+}
+
 /** Whether both decisions are for one server, perhaps at two addresses. */
 export function isSamePrimary(
   topology: Topology,

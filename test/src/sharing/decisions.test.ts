@@ -251,3 +251,54 @@ test.each([["1", 1], [crypto.randomUUID(), 0]])(
     expect(store.reports.filter(({ proposal }) => proposal)).toHaveLength(proposals);
   },
 );
+
+describe("a copy that the servers' reports would choose", () => {
+  async function withBusyCopy() {
+    const f = fleet();
+    const warm = f.create();
+    f.a.write(1);
+    await f.traffic(3, warm);
+    f.b.promote();
+    await f.traffic(4, warm);
+    f.b.write(500);
+    await f.p.clock.advance(6_000);
+    return { ...f, warm };
+  }
+
+  test("gets no write from a client whose store answers after its cold wait", async () => {
+    const { p, store, writeOnce } = await withBusyCopy();
+    store.mood = { slowMs: 400 };
+    expect((await writeOnce()).by).toBe("a");
+    expect(p.of("history")).toEqual([]);
+  });
+
+  test("stays a copy if a new client has recorded it in a store that was lost", async () => {
+    const { p, store, warm, create, traffic, writeOnce, record } = await withBusyCopy();
+    store.cluster = emptyCluster("anew");
+    const other = create();
+    await p.clock.runUntil(other.discover());
+    await p.clock.advance(200);
+    expect(record()[0]).toBe("replaced");
+    await traffic(40, warm);
+    expect([await p.write(warm), await writeOnce(), await p.write(other)].map(({ by }) => by))
+      .toEqual(["a", "a", "a"]);
+  });
+});
+
+test("with one primary, a write waits for a slow store no longer than its cold wait", async () => {
+  const { store, writeOnce } = fleet();
+  await writeOnce();
+  store.mood = { slowMs: 400 };
+  expect((await writeOnce()).ms).toBeLessThan(150);
+});
+
+test("the first new client that finds another cluster than the recorded one reports it", async () => {
+  const { p, store } = fleet();
+  const connector = p.node("primary");
+  for (const system of ["1", "1", "2", "2"]) {
+    connector.system = system;
+    await p.clock.runUntil((await p.open([{ id: "a", connector }], { store })).close());
+    await p.clock.advance(1_000);
+  }
+  expect(p.of("history")).toMatchObject([{ change: "otherSystem" }]);
+});
