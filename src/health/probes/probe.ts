@@ -9,6 +9,8 @@
  * @module
  */
 
+import { wait } from "../../async/wait.ts";
+import { areRivals } from "../../topology/rules/members.ts";
 import { takesTurn } from "../hosts.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Check } from "../../model/event.ts";
@@ -23,7 +25,7 @@ import {
   type ProbeDepth,
   type ProbeRun,
 } from "./probe-connection.ts";
-import { shareProbe } from "./cross-request-probe.ts";
+import { POLL_MS, shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
   applySilence,
@@ -133,6 +135,10 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   // The store may know that it is an old primary.
   const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
   if (shared !== undefined) await shared;
+  while (report.role === "primary" && contestsBeforeRecord(scope, endpoint)) {
+    noteStage(client, endpoint, "answered");
+    if (await wait(scope, undefined, POLL_MS) !== "late") break;
+  }
   const earlier = report.role === "primary" ? earlierCandidate(client, endpoint) : undefined;
   if (earlier !== undefined) await probe(scope, earlier);
   const { probes } = scope.pending;
@@ -153,6 +159,12 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     if (comparing !== undefined) await comparing;
   }
   return found;
+}
+
+/** Whether another server counts as the primary, and the store has yet to say what was decided between them. */
+function contestsBeforeRecord({ client }: HealthScope, { member }: HealthEndpoint): boolean {
+  return client.sharedMonitoring?.isLoading() === true &&
+    client.topology.members.some((m) => m.role === "primary" && !m.absence && areRivals(m, member));
 }
 
 /** Probes the endpoints whose answers decide about this one's claim to be the primary. */

@@ -270,6 +270,8 @@ describe("a copy that the servers' reports would choose", () => {
     store.mood = { slowMs: 400 };
     expect((await writeOnce()).by).toBe("a");
     expect(p.of("history")).toEqual([]);
+    // Even for a moment, its timeline would count for bookmarks.
+    expect(p.of("role").filter(({ to }) => to === "primary")).toEqual([]);
   });
 
   test("stays a copy if a new client has recorded it in a store that was lost", async () => {
