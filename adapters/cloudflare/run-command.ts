@@ -5,7 +5,6 @@
  */
 
 import { UsageError } from "../../src/errors.ts";
-import type { ChangeOptions } from "../../src/failover/switchover.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Command, Snapshot } from "../../src/model/shared-state.ts";
 
@@ -33,7 +32,7 @@ export async function runCommand(
     return command.type === "failback" || disputed !== undefined ||
       isOutdated;
   }
-  const options: ChangeOptions = { isFailback: command.type === "failback" };
+  const options: object = { isFailback: command.type === "failback" };
   await db.failover(change.from, change.to, options);
   return true;
 }

@@ -33,6 +33,8 @@ test.skipIf(missing).each([2, 1])(
     const { primary } = cluster;
     const restored = cluster.replicas.at(-1);
     if (restored === undefined) throw new Error("There are no replicas");
+    // A base backup, unlike the first copy, has none of the primary's counts of changed rows.
+    await cluster.rejoin(restored, primary);
     await primary.query("create table t (id int)");
     await cluster.waitCaughtUp();
     const events: HoldfastEvent[] = [];
