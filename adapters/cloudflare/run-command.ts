@@ -32,7 +32,10 @@ export async function runCommand(
     return command.type === "failback" || disputed !== undefined ||
       isOutdated;
   }
-  const options: object = { isFailback: command.type === "failback" };
+  // A failback must not choose an old primary that still runs, as a failover by name may.
+  const options: { readonly timeoutMs?: number; readonly isFailback: boolean } = {
+    isFailback: command.type === "failback",
+  };
   await db.failover(change.from, change.to, options);
   return true;
 }

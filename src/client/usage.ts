@@ -10,7 +10,7 @@ import { UsageError } from "../errors.ts";
 import { closeClient } from "./endpoints.ts";
 import { planProbes } from "../health/probes/monitor.ts";
 import { changesPrimary, hasListeners, worksWithoutCalls } from "./idle-duties.ts";
-import { digest } from "../sharing/rules/identity/server-name.ts";
+import { digest } from "../model/digest.ts";
 import { isProber } from "../sharing/monitor-lease.ts";
 import type { ClientState, Usage } from "./client-state.ts";
 import { lastCalledAt } from "../health/probes/is-monitored.ts";

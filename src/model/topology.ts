@@ -40,9 +40,9 @@ export interface Load {
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt?: number;
   acknowledgedAt?: number;
-  /** @internal The first and the last of its latest answers to calls between which no failover fits. */
+  /** @internal Since when it has answered calls without a gap in which a failover could happen. */
   busySince?: number;
-  /** @internal */
+  /** @internal When it last answered a call. */
   busyUntil?: number;
   /** @internal When it last answered a statement that may have committed a write. */
   committedAt?: number | undefined;

@@ -44,7 +44,7 @@ export function applyDecisions(
   const isRefuted = seenByOthers?.primaryUntil !== undefined &&
     before.decision?.id !== record.primary?.id;
   const wasLost = (sharedState.decisionOrigin ?? cached.origin) !== cached.origin;
-  const applies = wasLost && overlooksBar(seen, record) ? false : isNew || isRefuted;
+  const applies = (isNew || isRefuted) && !(wasLost && overlooksBar(seen, record));
   const taken = applies ? takeOver(seen, record, settings.recovery) : seen;
   updateTopology(client, { type: "recorded", topology: withOutdated(taken, record) });
   if (record.primary && record.primary.id === taken.decision?.id) {

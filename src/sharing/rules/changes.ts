@@ -9,7 +9,7 @@ import type { ClusterRules } from "../../model/cluster-rules.ts";
 import type { EndpointReport } from "../../model/shared-state.ts";
 import type { ClusterEvent } from "./event.ts";
 import { findDown } from "./evidence.ts";
-import { digest } from "./identity/server-name.ts";
+import { digest } from "../../model/digest.ts";
 import { type Cluster, MAX_CHANGES, type SharedEndpoint, type StoredChange } from "./state.ts";
 
 /**

@@ -95,7 +95,7 @@ export function withOutdated(topology: Topology, { entries }: DecisionRecord): T
   });
 }
 
-/** Of a store that has lost its data: whether its new record has guessed at what the lost one had decided. */
+/** Whether the record names a primary that this client has barred. A store that has lost its data no longer knows that bar. */
 export function overlooksBar(topology: Topology, { primary }: DecisionRecord): boolean {
   if (primary?.reason !== "found" && primary?.reason !== "promoted") return false;
   const target = findMember(topology, primary.id);

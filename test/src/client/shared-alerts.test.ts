@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { toConsole, webhook } from "../../../adapters/alerts/mod.ts";
 import type { Alert, AlertRule, Holdfast } from "../../../mod.ts";
-import { digest } from "../../../src/sharing/rules/identity/server-name.ts";
+import { digest } from "../../../src/model/digest.ts";
 import { sinkNames } from "../../../src/sharing/rules/identity/sink-name.ts";
 import { sharedStage } from "../../support/stage/shared.ts";
 

@@ -5,7 +5,8 @@ import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { postgres } from "../../../adapters/postgres/postgres.ts";
 import type { Connector } from "../../../mod.ts";
-import { digest, serverNames } from "../../../src/sharing/rules/identity/server-name.ts";
+import { digest } from "../../../src/model/digest.ts";
+import { serverNames } from "../../../src/sharing/rules/identity/server-name.ts";
 
 function nameOf(connector: Connector): string | undefined {
   const endpoint = {

@@ -14,7 +14,8 @@ import {
   MAX_SERVERS,
   type StoredServer,
 } from "../state.ts";
-import { databasesOf, digest, matchServers } from "./server-name.ts";
+import { digest } from "../../../model/digest.ts";
+import { databasesOf, matchServers } from "./server-name.ts";
 
 /** The most lists of endpoints that are remembered. */
 export const MAX_LISTS = 8;

@@ -34,7 +34,7 @@ import {
   type StoredServer,
 } from "../state.ts";
 import { keysInUse, MAX_LISTS } from "./register.ts";
-import { digest } from "./server-name.ts";
+import { digest } from "../../../model/digest.ts";
 
 const ROW = /^@server (\w{0,13}) (\d{1,3}) (\w{0,13}) (.*)$/s;
 

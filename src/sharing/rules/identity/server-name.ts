@@ -9,8 +9,6 @@ import { declaredId, type Endpoint } from "../../../model/endpoint.ts";
 import type { ServerName } from "../../../model/shared-state.ts";
 import type { Connector, ServerAddress } from "../../../ports/connector.ts";
 
-export { digest };
-
 /** An endpoint, or one of its hosts, with the connector that has its address. */
 export interface AddressedEndpoint {
   readonly endpoint: Endpoint;
