@@ -48,6 +48,7 @@ import { readSession } from "./options/session.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { deferCall } from "./sessions/deferred-call.ts";
+import type { SessionOwner } from "./sessions/state.ts";
 import { Session } from "./session.ts";
 import type { BatchStatements, Sql } from "./options/statement.ts";
 import { outward } from "./client/host-events.ts";
@@ -141,6 +142,11 @@ export class Holdfast implements AsyncDisposable {
     return this.#current().stream<R>(statement, params, options);
   }
 
+  /** @internal For nested statements, and for `lazySql`. */
+  get statementOwner(): SessionOwner {
+    return this.#current().statementOwner;
+  }
+
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
     return this.#current().transferHost;
@@ -161,8 +167,19 @@ export class Holdfast implements AsyncDisposable {
    * commit is unknown
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  // With a type parameter, a wrapper that has only the first signature is still assignable to this method.
   /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
+  transaction<List extends BatchStatements>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<Result[]>;
+  /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
+  transaction<List extends readonly unknown[]>(
+    work: (tx: Transaction) => List,
+    options?: TransactionOptions,
+  ): Promise<{ [At in keyof List]: Awaited<List[At]> }>;
+  /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
     return this.#current().transaction(work as never, options); // the session has the same overloads
   }

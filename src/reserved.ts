@@ -17,6 +17,7 @@ import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
 import type { Notice, Notification, TransactionState } from "./ports/connector.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
 import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
@@ -36,10 +37,12 @@ import { resultsOf } from "./call/to-result.ts";
  */
 export class ReservedConnection implements AsyncDisposable {
   readonly #reservation: Reservation;
+  readonly #owner: SessionOwner;
 
   /** @internal Made by `reserve()`. */
-  constructor(reservation: Reservation) {
+  constructor(reservation: Reservation, session: SessionOwner) {
     this.#reservation = reservation;
+    this.#owner = { ...session, connection: reservation };
     this.sql = this.sql.bind(this);
   }
 
@@ -81,11 +84,9 @@ export class ReservedConnection implements AsyncDisposable {
   ): Promise<Result<R>> {
     if (this.#reservation.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
-      return deferStatement(this.#reservation.client, start, { isQuiet: true }) as Promise<
-        Result<R>
-      >;
+      return deferStatement(this.#owner, start, { isQuiet: true }) as Promise<Result<R>>;
     }
-    const call = readSql(this.#reservation.client, statement, params);
+    const call = readSql(this.#owner, statement, params);
     return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
   }
 
@@ -115,9 +116,14 @@ export class ReservedConnection implements AsyncDisposable {
     return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
   }
 
+  /** @internal For nested statements, and for `lazySql`. */
+  get statementOwner(): SessionOwner {
+    return this.#owner;
+  }
+
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
-    return { kind: "reserved", owner: this.#reservation };
+    return { kind: "reserved", owner: this.#reservation, sender: this.#owner };
   }
 
   /**
@@ -126,9 +132,7 @@ export class ReservedConnection implements AsyncDisposable {
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
-    return deferStatement(this.#reservation.client, () => this.query<R>(fragment), {
-      isQuiet: true,
-    }, fragment);
+    return deferStatement(this.#owner, () => this.query<R>(fragment), { isQuiet: true }, fragment);
   }
 
   /**
@@ -138,7 +142,7 @@ export class ReservedConnection implements AsyncDisposable {
   async script(text: string, options?: ReservedStatementOptions): Promise<Result[]> {
     const { client } = this.#reservation;
     if (client.deferredCalls > 0) return await deferCall(client, () => this.script(text, options));
-    const call = withOptions(readSql(client, text, undefined), options);
+    const call = withOptions(readSql(this.#owner, text, undefined), options);
     if (client.dialect === "mysql") {
       const results: Result[] = [];
       for (const one of statementTexts(text, "mysql")) {

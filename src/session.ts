@@ -10,6 +10,7 @@ import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
 import type { ReserveTerms } from "./transactions/reserved-statement.ts";
+import { runAwaitingList } from "./transactions/returned-list.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
 import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";
@@ -40,6 +41,7 @@ import {
   type Sql,
 } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
 import { type Plan, planFor } from "./statement/statement-cache.ts";
 import type { TransferHost } from "./streaming/host.ts";
@@ -60,6 +62,7 @@ export class Session implements AsyncDisposable {
   readonly #defaults: SessionTerms;
   /** `undefined`: the calls are unrelated, and none has to see another's writes. */
   readonly #bookmarks: Bookmarks | undefined;
+  readonly #owner: SessionOwner;
   readonly #reads: SessionReads;
   #closing: Promise<void> | undefined;
 
@@ -75,6 +78,8 @@ export class Session implements AsyncDisposable {
     this.#has = has;
     this.#defaults = defaults;
     this.#bookmarks = bookmarks;
+    const { settings, withoutTenant = false } = defaults;
+    this.#owner = { client: source.client, settings, withoutTenant, connection: undefined };
     this.sql = this.sql.bind(this);
     this.#reads = new SessionReads(source.client, defaults, bookmarks);
   }
@@ -124,11 +129,17 @@ export class Session implements AsyncDisposable {
     );
   }
 
+  /** @internal For nested statements, and for `lazySql`. */
+  get statementOwner(): SessionOwner {
+    return this.#owner;
+  }
+
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
     return {
       kind: "session",
       owner: this.#source,
+      sender: this.#owner,
       signal: this.#defaults.signal,
       terms: async (options) => {
         const terms = this.#reserveTerms(options);
@@ -146,7 +157,7 @@ export class Session implements AsyncDisposable {
     const fragment = template(strings, ...values);
     // Such a statement is refused, and without an `await` no stack would lead to its caller.
     const caller = values.includes(undefined) ? new Error() : undefined;
-    return deferStatement(this.#client, () => this.query<R>(fragment), { caller }, fragment);
+    return deferStatement(this.#owner, () => this.query<R>(fragment), { caller }, fragment);
   }
 
   /**
@@ -156,8 +167,19 @@ export class Session implements AsyncDisposable {
    * commit is unknown
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  // With a type parameter, a wrapper that has only the first signature is still assignable to this method.
   /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
+  transaction<List extends BatchStatements>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<Result[]>;
+  /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
+  transaction<List extends readonly unknown[]>(
+    work: (tx: Transaction) => List,
+    options?: TransactionOptions,
+  ): Promise<{ [At in keyof List]: Awaited<List[At]> }>;
+  /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   async transaction<T>(
     work: ((tx: Transaction) => Promise<T>) | BatchStatements,
     options: TransactionOptions = NO_OPTIONS,
@@ -174,7 +196,8 @@ export class Session implements AsyncDisposable {
       call = await this.#ready(() => this.#transactionCall(options, TRANSACTION_KEYS));
     }
     startBackgroundTasks(this.#client);
-    const inside = (open: OpenTransaction): Promise<T> => work(new Transaction(open));
+    const inside = (open: OpenTransaction): Promise<T> =>
+      runAwaitingList(work, new Transaction(open, this.#owner));
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);
     return await (call.readOnly || this.#bookmarks === undefined
       ? transaction
@@ -202,7 +225,7 @@ export class Session implements AsyncDisposable {
     if (!this.#isReady()) {
       call = await this.#ready(() => this.#transactionCall(options, BATCH_KEYS));
     }
-    const texts = readBatch(this.#client, own);
+    const texts = readBatch(this.#owner, own);
     startBackgroundTasks(this.#client);
     const batch = sendBatch(this.#scope(), this.#has, texts, {
       ...call,
@@ -243,8 +266,12 @@ export class Session implements AsyncDisposable {
     if (ready !== undefined) await ready;
     const { reserveOne, reserveFor, ReservedConnection } = required(this.#has, "transactions");
     return work === undefined
-      ? new ReservedConnection(await reserveOne(this.#scope(), terms()))
-      : await reserveFor(this.#scope(), terms(), (held) => work(new ReservedConnection(held)));
+      ? new ReservedConnection(await reserveOne(this.#scope(), terms()), this.#owner)
+      : await reserveFor(
+        this.#scope(),
+        terms(),
+        (held) => work(new ReservedConnection(held, this.#owner)),
+      );
   }
 
   #reserveTerms(options: ReserveOptions): () => ReserveTerms {
@@ -307,7 +334,7 @@ export class Session implements AsyncDisposable {
     const make = (): MarkedTransaction => this.#transactionCall(options, TRANSACTION_KEYS);
     const call = this.#isReady() ? make() : await this.#ready(make);
     startBackgroundTasks(this.#client);
-    const given = readSql(this.#client, text, params);
+    const given = readSql(this.#owner, text, params);
     return await this.#has.transactions?.queryReadOnly(this.#scope(), given, call, read);
   }
 
@@ -477,7 +504,7 @@ export class Session implements AsyncDisposable {
     if (client.deferredCalls > 0) [statement, params] = [nested(statement), nestedAll(params)];
     return this.#run(() => {
       this.#requireTenant();
-      const given = readSql(client, statement, params);
+      const given = readSql(this.#owner, statement, params);
       const isPlain = options === undefined && this.#bookmarks === undefined;
       if (isPlain && !client.settings.tokens.exactlyOnce && defaults === NO_OPTIONS) {
         return { text: given.text, params: given.params, onPrimary };

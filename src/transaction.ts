@@ -5,6 +5,7 @@
  */
 
 import { streamingOf } from "./dispatch/capabilities.ts";
+import { runAwaitingList } from "./transactions/returned-list.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
@@ -12,6 +13,7 @@ import { checkedOptions, driverOptions, type StatementOptions } from "./options/
 import { STATEMENT_KEYS } from "./options/generated/keys.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { TransactionStreamOptions } from "./streaming/options.ts";
@@ -19,11 +21,13 @@ import type { TransactionStreamOptions } from "./streaming/options.ts";
 /** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
 export class Transaction {
   readonly #open: OpenTransaction;
+  readonly #owner: SessionOwner;
   readonly #savepoint: Scope | undefined;
 
   /** @internal Made by `transaction()` and `savepoint()`. */
-  constructor(open: OpenTransaction, savepoint?: Scope) {
+  constructor(open: OpenTransaction, session: SessionOwner, savepoint?: Scope) {
     this.#open = open;
+    this.#owner = { ...session, connection: open.connection };
     this.#savepoint = savepoint;
     this.sql = this.sql.bind(this);
   }
@@ -45,9 +49,9 @@ export class Transaction {
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
       const isQuiet = this.#open.hasSavepoints;
-      return deferStatement(this.#open.client, start, { isQuiet }) as Promise<Result<R>>;
+      return deferStatement(this.#owner, start, { isQuiet }) as Promise<Result<R>>;
     }
-    const call = readSql(this.#open.client, statement, params);
+    const call = readSql(this.#owner, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const own = driverOptions(checkedOptions(options, STATEMENT_KEYS));
     return this.#open.run<R>(
@@ -77,12 +81,18 @@ export class Transaction {
     return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
   }
 
+  /** @internal For nested statements, and for `lazySql`. */
+  get statementOwner(): SessionOwner {
+    return this.#owner;
+  }
+
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
     const open = this.#open;
     return {
       kind: "transaction",
       owner: open.connection,
+      sender: this.#owner,
       run: (call) => open.run(call, this.#savepoint),
     };
   }
@@ -93,8 +103,8 @@ export class Transaction {
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
-    const { client, hasSavepoints: isQuiet } = this.#open;
-    return deferStatement(client, () => this.query<R>(fragment), { isQuiet }, fragment);
+    const isQuiet = this.#open.hasSavepoints;
+    return deferStatement(this.#owner, () => this.query<R>(fragment), { isQuiet }, fragment);
   }
 
   /**
@@ -105,8 +115,7 @@ export class Transaction {
     const { client } = this.#open;
     if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
     return this.#open.savepoint(
-      // Async, so that the statements of a function that throws at once start before its savepoint ends.
-      async (scope) => await work(new Transaction(this.#open, scope)),
+      (scope) => runAwaitingList(work, new Transaction(this.#open, this.#owner, scope)),
       this.#savepoint,
     );
   }

@@ -25,11 +25,11 @@ export function directionOf({ text, classification }: Plan): Direction | undefin
  * direction, without parameters.
  */
 export function planOfCopy(
-  { owner: { client } }: TransferHost,
+  { owner: { client }, sender }: TransferHost,
   statement: Sql,
   direction: Direction,
 ): Plan {
-  const { text, params } = readSql(client, statement, undefined);
+  const { text, params } = readSql(sender, statement, undefined);
   if (params.length > 0) {
     throw new UsageError(
       "PostgreSQL takes no parameters in a COPY. Use db.stream(), or give the value as a setting of the session " +

@@ -34,6 +34,7 @@ const FUNCTIONS: readonly (readonly [specifier: string, file: string, names: rea
     ["holdfast/postgres", "adapters/postgres/mod.ts", ["connect", "postgres"]],
     ["holdfast", "mod.ts", [
       "createHoldfast",
+      "lazySql",
       "sessionPerRequest",
       "sessionMiddleware",
       "isHoldfastError",

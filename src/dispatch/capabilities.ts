@@ -26,6 +26,7 @@ import type { Tokens } from "./tokens.ts";
 import type { runBatch } from "../transactions/batch.ts";
 import type { queryReadOnly } from "../transactions/read-only-query.ts";
 import type { runTransaction } from "../transactions/retry-transaction.ts";
+import type { SessionOwner } from "../sessions/state.ts";
 import type { Reservation } from "../transactions/reservation.ts";
 
 /** The functions of transactions, batches and reserved connections. `Reserved`: the public class of those. */
@@ -36,7 +37,7 @@ export interface Transactions<Reserved> extends Capability {
   readonly queryReadOnly: typeof queryReadOnly;
   readonly reserveOne: typeof reserveOne;
   readonly reserveFor: typeof reserveFor;
-  readonly ReservedConnection: new (reservation: Reservation) => Reserved;
+  readonly ReservedConnection: new (reservation: Reservation, session: SessionOwner) => Reserved;
 }
 
 /** The function of streams. */

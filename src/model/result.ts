@@ -35,6 +35,18 @@ export interface Field {
 /** A row: column name → value. */
 export type Row = Record<string, unknown>;
 
+/** Gives the rows of `lazySql` their `count`. It is not enumerable, so that the list equals a plain one. */
+export function withCount<R>(rows: R[], count: number): R[] {
+  return Object.defineProperty(rows, "count", { value: count });
+}
+
+/** The `count` that `withCount` has given to a list, if any. That of postgres.js's own results is writable. */
+export function countOf(list: readonly unknown[]): number | undefined {
+  const count = Object.getOwnPropertyDescriptor(list, "count");
+  const isOurs = count?.writable === false && count.enumerable === false;
+  return isOurs ? Number(count.value) : undefined;
+}
+
 /** Whether a row is an object, or an array of its values in the order of `fields`. */
 export type RowMode = "object" | "array";
 

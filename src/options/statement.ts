@@ -4,12 +4,16 @@
  * @module
  */
 
-import type { ClientState } from "../client/client-state.ts";
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Result } from "../model/result.ts";
-import type { Dialect } from "../model/statement.ts";
-import { isSqlFragment, nested, render, type SqlFragment } from "../statement/tag/fragment.ts";
+import {
+  isSqlFragment,
+  nested,
+  render,
+  type SqlFragment,
+  type StatementOwner,
+} from "../statement/tag/fragment.ts";
 import { kindOf, show } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
@@ -19,18 +23,18 @@ const NO_PARAMS: readonly unknown[] = [];
 
 /** Reads one statement. Throws an `OptionError` if it is neither a text nor a fragment. */
 export function readSql(
-  client: { readonly dialect: Dialect },
+  sender: StatementOwner,
   statement: Sql,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
-  if (typeof statement !== "string") return readFragment(client, statement, params);
+  if (typeof statement !== "string") return readFragment(sender, statement, params);
   if (params === undefined) return { text: statement, params: NO_PARAMS };
   if (!Array.isArray(params)) refuseParams(params, "a list with one value for each placeholder");
   return { text: statement, params };
 }
 
 function readFragment(
-  client: { readonly dialect: Dialect },
+  sender: StatementOwner,
   statement: unknown,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
@@ -53,7 +57,7 @@ function readFragment(
   if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
     refuseParams(params, "none. An sql fragment contains its own parameters");
   }
-  const { text, params: own } = render(statement, client.dialect);
+  const { text, params: own } = render(statement, sender.client.dialect, sender);
   return { text, params: own, fragment: statement };
 }
 
@@ -88,7 +92,7 @@ export const MAX_STATEMENTS = 1_000;
 
 /** Reads the statements of a batch. Throws an `OptionError`. */
 export function readBatch(
-  client: ClientState,
+  sender: StatementOwner,
   statements: BatchStatements,
 ): GivenStatement[] {
   const isList = Array.isArray(statements);
@@ -98,7 +102,7 @@ export function readBatch(
     throw new OptionError([{ path: "statements", value, allowed }]);
   }
   return statements.map((one: BatchStatement) =>
-    isBound(one) ? readSql(client, one.text, one.params) : readSql(client, one, undefined)
+    isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined)
   );
 }
 

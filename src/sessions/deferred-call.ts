@@ -8,8 +8,9 @@
 
 import { addFrames } from "../async/caller-stack.ts";
 import { UsageError } from "../errors.ts";
-import { fragment, NEST, type SqlFragment, withRewrite } from "../statement/tag/fragment.ts";
-import type { SessionClient } from "./state.ts";
+import { NEST, type SqlFragment, withRewrite } from "../statement/tag/fragment.ts";
+import { OwnedFragment } from "../statement/tag/owned-fragment.ts";
+import type { SessionClient, SessionOwner } from "./state.ts";
 
 const RESOLVED = /* @__PURE__ */ Promise.resolve();
 
@@ -52,13 +53,13 @@ interface Reporting {
 
 /** Runs a statement after the deferred calls. One of the `sql` tag, which is `own`, may be nested until then. */
 export function deferStatement<T>(
-  client: SessionClient,
+  owner: SessionOwner,
   start: () => Promise<T>,
   { isQuiet, caller }: Reporting,
   own?: SqlFragment,
 ): Promise<T> {
   let state: "nested" | "started" | undefined;
-  const result: Promise<T> & { [NEST]?: () => SqlFragment } = deferCall(client, () => {
+  const result: Promise<T> & { [NEST]?: () => SqlFragment } = deferCall(owner.client, () => {
     if ((state ??= "started") === "started") return start();
     throw new UsageError(NESTED, { executed: "unknown" });
   }, (error) => {
@@ -69,8 +70,8 @@ export function deferStatement<T>(
   result[NEST] = () => {
     result.catch(() => {});
     return (state ??= "nested") === "nested"
-      ? own
-      : fragment(["", ""], [withRewrite(own, refuseStarted)]);
+      ? new OwnedFragment(own, owner)
+      : withRewrite(own, refuseStarted);
   };
   return result;
 }
@@ -81,7 +82,7 @@ const NESTED = "A nested sql`…` has no result of its own. Await the statement 
 function refuseStarted(): never {
   throw new UsageError(
     "A nested sql`…` has already run alone, and may have changed data; the statement around it was not sent. " +
-      'Nest it before the next await, or use the tag of import { sql } from "holdfast"',
+      'Nest it before the next await, or use lazySql(db) or the tag of import { sql } from "holdfast"',
     { executed: "unknown" },
   );
 }

@@ -11,6 +11,7 @@ import type {
   FailoverSettings,
 } from "../failover/state.ts";
 import type { SessionContext, SessionIdentity } from "./session-context.ts";
+import type { StatementOwner } from "../statement/tag/fragment.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
 
 /** The settings for reading your own writes. */
@@ -38,6 +39,9 @@ export interface SessionClient extends FailoverClient {
   readonly settings: BookmarkSettings;
   readonly scope: SessionScope;
 }
+
+/** A session, a transaction or a reserved connection, as the owner of its statements. */
+export type SessionOwner = StatementOwner<SessionClient>;
 
 /** The owner of connections: the process, or one request in Workers. */
 export interface SessionScope extends FailoverScope {

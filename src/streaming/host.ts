@@ -12,7 +12,7 @@ import { UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
 import type { Connector } from "../ports/connector.ts";
-import type { SessionClient } from "../sessions/state.ts";
+import type { SessionClient, SessionOwner } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Reservation } from "../transactions/reservation.ts";
 import type { Activity } from "./activity.ts";
@@ -30,9 +30,12 @@ export interface SessionHost {
 
 /** A session, a transaction or a reserved connection. */
 export type TransferHost =
-  | SessionHost
-  | { readonly kind: "transaction"; readonly owner: ConnectionHolder; readonly run: RunInside }
-  | { readonly kind: "reserved"; readonly owner: Reservation };
+  & { readonly sender: SessionOwner }
+  & (
+    | SessionHost
+    | { readonly kind: "transaction"; readonly owner: ConnectionHolder; readonly run: RunInside }
+    | { readonly kind: "reserved"; readonly owner: Reservation }
+  );
 
 /** Runs a statement in the transfer's transaction. */
 export type RunInside = (call: InsideCall) => Promise<Result>;

@@ -46,7 +46,7 @@ export function stream<R>(
   given: StreamOptions = {},
 ): AsyncIterableIterator<R> {
   const { client } = host.owner;
-  const { text, params: values } = readSql(client, statement, params);
+  const { text, params: values } = readSql(host.sender, statement, params);
   const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const call = {
     text,

@@ -56,5 +56,12 @@ test("a folder of src/ imports only the folders below it, types included", () =>
 
 test("only the public classes lie directly in src/", () => {
   expect(globSync("*.ts", { cwd: join(ROOT, "src") }).sort())
-    .toEqual(["errors.ts", "holdfast.ts", "reserved.ts", "session.ts", "transaction.ts"]);
+    .toEqual([
+      "errors.ts",
+      "holdfast.ts",
+      "lazy-sql.ts",
+      "reserved.ts",
+      "session.ts",
+      "transaction.ts",
+    ]);
 });

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { countOf, withCount } from "../../model/result.ts";
 import { hexOf } from "../../model/values/spelling.ts";
 import { hasDateTag } from "../../model/values/parameter-rule.ts";
 
@@ -57,7 +58,9 @@ function toJson(value: unknown, path: string, depth: number): Json {
 function objectToJson(value: object, path: string, depth: number): Json {
   if (Array.isArray(value)) {
     // `Array.from` also visits the holes of an array.
-    return Array.from(value, (one, at) => toJson(one, `${path}[${at}]`, depth + 1));
+    const items = Array.from(value, (one, at) => toJson(one, `${path}[${at}]`, depth + 1));
+    const count = countOf(value);
+    return count === undefined ? items : tagged("rows", [items, count]);
   }
   // A number of a JSON column that no double holds (`adapters/wire/exact-json.ts`). The format has no tag for it.
   if (Symbol.for("holdfast.exactNumber") in value) return toJson(Number(value), path, depth);
@@ -109,6 +112,10 @@ function fromJson(json: Json, makers: Makers): unknown {
       return makers.bufferOf(bytesOf(text));
     case "object":
       return fromEntries(is as { readonly [key: string]: Json }, makers);
+    case "rows": {
+      const [rows, count] = fromJson(is, makers) as [unknown[], number];
+      return withCount(rows, count);
+    }
     default:
       throw new Unkeepable(); // A later version has stored it.
   }

@@ -6,6 +6,7 @@
 
 import { UsageError } from "../../errors.ts";
 import { FRAGMENT } from "../../model/values/parameter-rule.ts";
+import type { SessionSettings } from "../../model/session-settings.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
 import { quoteName } from "../../model/values/spelling.ts";
@@ -20,9 +21,20 @@ export interface SqlFragment {
   readonly values: readonly unknown[];
 }
 
+/** What decides where, and as whom, the statements of a session, a transaction or a reserved connection run. */
+export interface StatementOwner<Client = { readonly dialect: Dialect }> {
+  readonly client: Client;
+  readonly settings: SessionSettings | undefined;
+  readonly withoutTenant: boolean;
+  /** The connection of a transaction or a reservation. */
+  readonly connection: object | undefined;
+}
+
 /** The statement into which a fragment is being rendered. */
 export interface RenderContext {
   readonly dialect: Dialect;
+  /** `undefined`: the statement is only shown. */
+  readonly sender: StatementOwner | undefined;
   readonly textBefore: string;
   /** With one parameter for each value it would have more than PostgreSQL takes. */
   readonly isOverLimit: boolean;
@@ -33,7 +45,7 @@ export interface RenderContext {
  * must stay the same from release to release, while the other form may change.
  */
 export interface RewritableFragment extends SqlFragment {
-  /** `undefined`: the fragment is rendered as it is. */
+  /** `undefined`: the fragment is rendered as it is. Throws to refuse the statement. */
   readonly rewrite?: (context: RenderContext) => SqlFragment | undefined;
 }
 
@@ -50,10 +62,20 @@ export function nested<T>(value: T): T | SqlFragment {
   return (value as { [NEST]?: () => SqlFragment } | undefined)?.[NEST]?.() ?? value;
 }
 
-/** A list of `db.sql` stands for their texts one after the other, as in postgres.js. */
+/** A statement of `lazySql`. */
+export interface LazyFragment extends SqlFragment {
+  startIn(transaction: unknown): Promise<unknown>;
+}
+
+/** Whether a value is a statement of `lazySql`, also of another copy of the package. */
+export function isLazy(value: object): value is LazyFragment {
+  return FRAGMENT in value && "startIn" in value;
+}
+
+/** A list of statements stands for their texts one after the other, as in postgres.js. */
 function nestedList(list: readonly unknown[]): unknown {
   for (const one of list) {
-    if (typeof one !== "object" || one === null || !(NEST in one)) continue;
+    if (typeof one !== "object" || one === null || !(NEST in one || isLazy(one))) continue;
     const all = list.map(nested);
     // A list with other values is refused when it is sent.
     return all.every(isSqlFragment) ? fragment(["", ...all.map(() => " ")], all) : all;
@@ -67,7 +89,10 @@ export function template(
   ...values: readonly unknown[]
 ): SqlFragment {
   if (!Array.isArray(strings) || !Object.hasOwn(strings, "raw")) {
-    throw new UsageError("sql is a template tag: write sql`…${value}…`, not sql(…)");
+    throw new UsageError(
+      "sql is a template tag: write sql`…${value}…`, not sql(…). For a name, a row or a list there are " +
+        "sql.identifier(), sql.insert(), sql.update() and sql.in()",
+    );
   }
   return fragment(strings.map(checkedText), values);
 }
@@ -105,7 +130,14 @@ export function withRewrite(
 /** Node, Deno, Bun and workerd print what this method returns. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
-class Fragment implements SqlFragment {
+type FragmentClass = new (
+  kind: SqlFragment["kind"],
+  parts: readonly string[],
+  values: readonly unknown[],
+) => SqlFragment;
+
+/** An expression, because `isolatedDeclarations` cannot describe a class with computed keys. */
+export const Fragment: FragmentClass = class {
   readonly [FRAGMENT] = true;
   readonly kind;
   readonly parts;
@@ -124,12 +156,12 @@ class Fragment implements SqlFragment {
       return { parts: this.parts, values: this.values }; // a query with it says what is wrong
     }
   }
-}
+};
 
 /** Implements `sql.toSQL`. It is no method, because programs may describe a fragment by its three fields. */
 export function toSQL(of: SqlFragment, dialect: Dialect = "postgres"): ReturnType<typeof render> {
   if (isSqlFragment(nested(of)) && (dialect === "postgres" || dialect === "mysql")) {
-    return render(fragment(["", ""], [of]), dialect);
+    return render(nested(of), dialect);
   }
   throw new UsageError('sql.toSQL() takes a fragment, and "postgres" or "mysql"');
 }
@@ -150,12 +182,14 @@ interface FragmentCursor {
  * At the first parameter too many it starts over with `isOverLimit`, so that lists and inserts pack their values.
  */
 export function render(
-  whole: SqlFragment,
+  whole: RewritableFragment,
   dialect: Dialect,
+  sender?: StatementOwner,
   isOverLimit = false,
 ): { readonly text: string; readonly params: readonly unknown[] } {
   const params: unknown[] = [];
-  const open: FragmentCursor[] = [{ of: whole, next: 0 }];
+  const first = whole.rewrite?.({ dialect, sender, textBefore: "", isOverLimit }) ?? whole;
+  const open: FragmentCursor[] = [{ of: first, next: 0 }];
   let text = "";
   let isAfterNumber = false;
   /** Whether the last part ends like a word. Reading that from `text` would copy all of it each time. */
@@ -181,13 +215,15 @@ export function render(
       if (open.length >= MAX_DEPTH) {
         throw new UsageError(`SQL fragments nest deeper than ${MAX_DEPTH}`);
       }
-      const { rewrite }: RewritableFragment = value;
-      open.push({ of: rewrite?.({ dialect, textBefore: text, isOverLimit }) ?? value, next: 0 });
+      const inner: RewritableFragment = value;
+      const rewritten = inner.rewrite?.({ dialect, sender, textBefore: text, isOverLimit });
+      open.push({ of: rewritten ?? inner, next: 0 });
     } else {
       params.push(value);
       if (dialect === "mysql") text += "?";
-      else if (params.length > MAX_PARAMS && !isOverLimit) return render(whole, dialect, true);
-      else {
+      else if (params.length > MAX_PARAMS && !isOverLimit) {
+        return render(whole, dialect, sender, true);
+      } else {
         text += `${isAfterWord ? " " : ""}$${params.length}`;
         isAfterNumber = true;
         isAfterWord = true;

@@ -88,7 +88,7 @@ const client = (connector: Connector): Holdfast =>
 
 /** Runs the packed form, however few the values are. */
 function runPacked(db: Holdfast, statement: SqlFragment, options = {}) {
-  const { text, params } = render(statement, "postgres", true);
+  const { text, params } = render(statement, "postgres", undefined, true);
   expect(text).not.toContain(" values ");
   return db.query(text, params, options);
 }

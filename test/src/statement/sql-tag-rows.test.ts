@@ -7,8 +7,8 @@ import {
 import { readSql } from "../../../src/options/statement.ts";
 import { sql, type SqlFragment } from "../../../src/statement/sql-tag.ts";
 
-const read = (fragment: SqlFragment) =>
-  readSql({ dialect: "postgres" }, sql`insert into t ${fragment}`, undefined);
+const SENDER = { client: { dialect: "postgres" } } as never;
+const read = (fragment: SqlFragment) => readSql(SENDER, sql`insert into t ${fragment}`, undefined);
 const textOf = (fragment: SqlFragment): string =>
   read(fragment).text.slice("insert into t ".length);
 const rowsOf = (length: number) => Array.from({ length }, (_, a) => ({ a }));
@@ -113,5 +113,5 @@ test("a listed column can be a class getter, but not constructor or __proto__", 
 });
 
 test("a fragment takes an empty list of parameters, so that options can follow", () => {
-  expect(readSql({ dialect: "postgres" }, sql`select ${1}`, []).params).toEqual([1]);
+  expect(readSql(SENDER, sql`select ${1}`, []).params).toEqual([1]);
 });

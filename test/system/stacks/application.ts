@@ -6,7 +6,7 @@ import { copyFrom, copyTo } from "../../../adapters/copy/mod.ts";
 import { drizzle } from "../../../adapters/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
 import { connect, postgres } from "../../../adapters/postgres/mod.ts";
-import { createHoldfast, type Holdfast, type HoldfastOptions, sql } from "../../../mod.ts";
+import { createHoldfast, type Holdfast, type HoldfastOptions, lazySql, sql } from "../../../mod.ts";
 
 export type Cases = Record<string, (db: Holdfast) => Promise<unknown>>;
 
@@ -20,6 +20,8 @@ export const OF_EVERY_CONNECTOR: Cases = {
   myQuery: async (db) => void await db.query(BAD),
   myExecute: async (db) => void await db.execute(BAD),
   myTag: async (db) => void await db.sql`${sql.raw(BAD)}`,
+  myLazyTag: async (db) => void await lazySql(db)`${sql.raw(BAD)}`,
+  myReturnedList: async (db) => void await db.transaction((tx) => [tx.query(BAD)]),
   myParameter: async (db) => void await db.sql`select ${undefined}`,
   myParameterWithoutAwait: async (db) => [db.sql`select ${undefined}`][0],
   myOption: async (db) => void await db.query(BAD, [], UNKNOWN),

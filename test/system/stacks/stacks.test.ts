@@ -39,8 +39,8 @@ describe.skipIf(whyNoCluster())("an error's stack", () => {
   ])("names the caller in %s", async (_, command, args) => {
     const script = fileURLToPath(new URL("process.ts", import.meta.url));
     const { stdout } = await promisify(execFile)(command, [...args, script, ...await urls()]);
-    // Bun follows only `await`, and these libraries use `then` and generators.
-    const isLost = (name: string) => command === "bun" && /Kysely|Drizzle/.test(name);
+    // Bun follows only `await`, and a lazy statement and these libraries use `then` and generators.
+    const isLost = (name: string) => command === "bun" && /Kysely|Drizzle|Lazy/.test(name);
     expect(Object.entries(JSON.parse(stdout)).filter(([name]) => !isLost(name))).toEqual([]);
   });
 

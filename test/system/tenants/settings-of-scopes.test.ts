@@ -14,7 +14,7 @@ import { holdfastMiddleware } from "../../../adapters/http/mod.ts";
 import { Pool, prismaSessions } from "../../../adapters/pg/mod.ts";
 import { type Holdfast, sessionPerRequest } from "../../../mod.ts";
 import { startWorkerd } from "../workerd/workerd.ts";
-import { streamOf, visitAll, VISITED } from "./tenant-app.ts";
+import { lazyTenants, streamOf, visitAll, VISITED } from "./tenant-app.ts";
 import { as, missing, NOBODY, tenants, WHO } from "./tenants.ts";
 
 const of = (tenant: string) => [{ role: "member", tenant }];
@@ -203,7 +203,7 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
   });
 
   test("holdfastMiddleware derives settings from the request, also for a streamed body", async () => {
-    const app = new Hono();
+    const app = new Hono().get("/lazy", () => lazyTenants(db));
     app.use(
       holdfastMiddleware(db, {
         role: "member",

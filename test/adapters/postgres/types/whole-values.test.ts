@@ -41,7 +41,7 @@ const STORES = {
     }),
   batch: async (db, type, value) => (await db.batch([insert(type, value)]))[0]?.rows[0]?.[type],
   bulk: (db, type, value) => {
-    const { text, params } = render(insert(type, value), "postgres", true);
+    const { text, params } = render(insert(type, value), "postgres", undefined, true);
     return first(db.query(text, params));
   },
   copy: async (db, type, value) => {

@@ -1,0 +1,93 @@
+/**
+ * A fragment that was made on a client, a session, a transaction or a reserved connection. Nested, it runs wherever the
+ * statement around it does. That is refused where it would lose its role and settings, its database or its transaction.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../errors.ts";
+import type { Dialect } from "../../model/statement.ts";
+import { tokenize } from "../lexer.ts";
+import { isWord, type Token } from "../span.ts";
+import {
+  Fragment,
+  isSqlFragment,
+  type RenderContext,
+  type SqlFragment,
+  type StatementOwner,
+} from "./fragment.ts";
+
+/** A fragment that knows where it was made. */
+export class OwnedFragment extends Fragment {
+  readonly #owner: StatementOwner;
+
+  constructor({ kind, parts, values }: SqlFragment, owner: StatementOwner) {
+    super(kind, parts, values);
+    this.#owner = owner;
+  }
+
+  /** Throws a `UsageError` if it may not be a part of the statement that is being rendered. */
+  rewrite(context: RenderContext): undefined {
+    const { sender } = context;
+    if (sender === undefined) return;
+    const difference = differenceOf(this.#owner, sender);
+    if (difference === undefined) return;
+    // A condition or a list of columns cannot run alone, so it was meant for the statement around it.
+    if (!losesTenant(this.#owner, sender) && !isStatement(this, context)) return;
+    throw new UsageError(
+      `This statement or batch contains an sql\`…\` that was made ${difference}. Nothing was sent: ` +
+        'run it where it was made, or make it with the tag of import { sql } from "holdfast"',
+    );
+  }
+}
+
+function differenceOf(owner: StatementOwner, sender: StatementOwner): string | undefined {
+  if (owner.client !== sender.client) return "on another client";
+  if (!hasSettingsOf(owner, sender)) return "in a session with another role or other settings";
+  if (owner.connection !== undefined && owner.connection !== sender.connection) {
+    return "on a transaction or a reserved connection, and would run outside it";
+  }
+  return undefined;
+}
+
+function hasSettingsOf(owner: StatementOwner, sender: StatementOwner): boolean {
+  if (owner.settings === undefined || owner.settings.key === sender.settings?.key) return true;
+  const present = new Map(sender.settings?.entries);
+  return owner.settings.entries.every(([name, value]) => present.get(name) === value);
+}
+
+/** Whether it would get the rights of the login, which nobody has asked for. */
+function losesTenant(owner: StatementOwner, sender: StatementOwner): boolean {
+  return owner.settings !== undefined && sender.settings === undefined &&
+    sender.withoutTenant !== true;
+}
+
+/** Whether it begins a statement, or contains one. */
+function isStatement(whole: SqlFragment, { dialect, textBefore }: RenderContext): boolean {
+  const tokens = ownTokens(whole, dialect);
+  const before = textBefore.trimEnd();
+  if (before === "" || before.endsWith(";")) return tokens.length > 0;
+  return tokens.some((token, at) => isVerb(token, tokens[at - 1]));
+}
+
+/** Leaves out the nested fragments that have an owner: each is checked by itself. */
+function ownTokens(whole: SqlFragment, dialect: Dialect): readonly Token[] {
+  const fragments = new Set([whole]);
+  for (const { values } of fragments) {
+    for (const value of values) {
+      const isText = isSqlFragment(value) && value.kind === "text";
+      if (isText && !(value instanceof OwnedFragment)) fragments.add(value);
+    }
+  }
+  return [...fragments].flatMap(({ parts }) => tokenize(parts.join(" "), dialect).tokens);
+}
+
+/** The verbs of the statements that can be a subquery or a CTE. */
+const VERBS = ["select", "table", "insert", "update", "delete", "merge"];
+/** After these, a verb belongs to a clause: `for update`, `for no key update`, `do update`, `on delete`. */
+const CLAUSE_WORDS = ["for", "key", "do", "on"];
+
+function isVerb(token: Token, previous: Token | undefined): boolean {
+  return VERBS.some((verb) => isWord(token, verb)) &&
+    !CLAUSE_WORDS.some((word) => isWord(previous, word));
+}

@@ -1,0 +1,218 @@
+/** Generated programs build, keep, drop, nest, reuse and await statements. `lazySql` has to do what postgres.js does. */
+
+import { setImmediate } from "node:timers/promises";
+import fc from "fast-check";
+import postgres from "postgres";
+import { beforeAll, describe, expect, test } from "vitest";
+import { connect } from "../../../../adapters/postgres/mod.ts";
+import { type Holdfast, lazySql } from "../../../../mod.ts";
+import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
+
+type Statement = Promise<unknown[] & { count: number }>;
+type Tag = (strings: TemplateStringsArray, ...values: unknown[]) => Statement;
+
+interface Driver {
+  readonly sql: Tag;
+  readonly begin: (work: (sql: Tag) => unknown) => Promise<unknown>;
+  readonly batch: (statements: Statement[]) => Promise<unknown[][]>;
+}
+
+/** What a program has kept, by its place in a statement. */
+interface Kept {
+  readonly conditions: Statement[];
+  /** Writes of the whole table, which a condition can follow. */
+  readonly heads: Statement[];
+  readonly selects: Statement[];
+  readonly statements: Statement[];
+}
+
+interface Place extends Kept {
+  readonly sql: Tag;
+  readonly value: number | undefined;
+  readonly oneOf: (list: Statement[]) => Statement;
+}
+
+const keep = (statement: Statement, ...lists: Statement[][]) =>
+  lists.forEach((list) => list.push(statement));
+const seen = (rows: Awaited<Statement>) => ({ rows: [...rows], count: rows.count });
+
+const BUILD: Record<string, (at: Place) => unknown> = {
+  condition: (at) => keep(at.sql`id % 3 = ${at.value} % 3`, at.conditions),
+  "two conditions": ({ sql, oneOf, conditions }) =>
+    keep(sql`(${oneOf(conditions)} or ${oneOf(conditions)})`, conditions),
+  "list of conditions": ({ sql, oneOf, conditions }) =>
+    keep(sql`(${[oneOf(conditions), sql``, sql`and`, oneOf(conditions)]})`, conditions),
+  subquery: (at) => keep(at.sql`id in (select id from (${at.oneOf(at.selects)}) s)`, at.conditions),
+  "delete all": (at) => keep(at.sql`delete from t`, at.heads, at.statements),
+  "update all": (at) =>
+    keep(at.sql`update t set n = (n * 3 + ${at.value}) % 1009`, at.heads, at.statements),
+  narrow: (at) =>
+    keep(at.sql`${at.oneOf(at.heads)} where ${at.oneOf(at.conditions)}`, at.statements),
+  cte: ({ sql, oneOf, heads, statements }) =>
+    keep(sql`with c as (${oneOf(heads)} returning *) select * from c order by id`, statements),
+  insert: (at) => keep(at.sql`insert into t values (${at.value}, 0) returning *`, at.statements),
+  log: (at) => keep(at.sql`insert into log select sum(n) from t`, at.statements),
+  select: ({ sql, oneOf, conditions, selects, statements }) =>
+    keep(sql`select * from t where ${oneOf(conditions)} order by id`, selects, statements),
+  wrap: (at) => keep(at.sql`${at.oneOf(at.statements)}`, at.statements),
+  drop: (at) => void at.sql`delete from t`,
+};
+
+const USE: Record<string, (at: Place) => Promise<unknown>> = {
+  await: async (at) => seen(await at.oneOf(at.statements)),
+  "then()": (at) => at.oneOf(at.statements).then(seen),
+  "catch()": (at) => at.oneOf(at.statements).catch((error) => Promise.reject(error)).then(seen),
+  "finally()": (at) => at.oneOf(at.statements).finally(() => {}).then(seen),
+  "return from an async function": (at) => (async () => at.oneOf(at.statements))().then(seen),
+  "await twice at once": async (at) => {
+    const statement = at.oneOf(at.statements);
+    return (await Promise.all([statement, statement])).map(seen);
+  },
+  microtask: () => Promise.resolve(),
+  "turn of the event loop": () => setImmediate(),
+};
+
+const stepOf = (names: string[]) =>
+  fc.record({
+    name: fc.constantFrom(...names),
+    value: fc.option(fc.integer({ min: 1, max: 30 }), { nil: undefined, freq: 15 }),
+    picks: fc.array(fc.nat(4), { minLength: 2, maxLength: 2 }),
+  });
+const simpleStep = fc.oneof(stepOf(Object.keys(BUILD)), stepOf(Object.keys(USE)));
+const transactionStep = fc.record({
+  name: fc.constantFrom("transaction", "returned list", "batch"),
+  steps: fc.array(simpleStep, { maxLength: 8 }),
+});
+const programs = fc.array(
+  fc.oneof({ arbitrary: simpleStep, weight: 8 }, { arbitrary: transactionStep, weight: 1 }),
+  { minLength: 5, maxLength: 40, size: "max" },
+);
+type ValueOf<A> = A extends fc.Arbitrary<infer T> ? T : never;
+
+function runStep(sql: Tag, kept: Kept, { name, value, picks }: ValueOf<typeof simpleStep>) {
+  const left = [...picks];
+  const oneOf = (list: Statement[]) => list.at(-1 - (left.pop() ?? 0) % list.length) as Statement;
+  return (BUILD[name] ?? USE[name])?.({ ...kept, sql, value, oneOf });
+}
+
+/** A transaction nests what the program has kept, and awaits only statements of its own. */
+function keptInside(sql: Tag, { conditions, heads, selects, statements }: Kept): Kept {
+  const own = [sql`${statements.at(-1)}`];
+  return { conditions: [...conditions], heads: [...heads], selects: [...selects], statements: own };
+}
+
+async function runTransaction(
+  driver: Driver,
+  kept: Kept,
+  { name, steps }: ValueOf<typeof transactionStep>,
+): Promise<unknown> {
+  if (name === "batch") return await driver.batch(kept.statements.slice(-3));
+  if (name === "returned list") {
+    const results = await driver.begin((sql) => {
+      const inside = keptInside(sql, kept);
+      for (const step of steps) if (step.name in BUILD) void runStep(sql, inside, step);
+      return inside.statements.toReversed();
+    });
+    return (results as Awaited<Statement>[]).map(seen);
+  }
+  return await driver.begin(async (sql) => {
+    const inside = keptInside(sql, kept), results = [];
+    for (const step of steps) results.push(await runStep(sql, inside, step));
+    return results;
+  });
+}
+
+/** Which of a list's errors comes first depends on when a driver checks the values. */
+function failureOf(error: { code: string; sqlState?: string }, isOfList: boolean): string {
+  const code = (error.sqlState ?? error.code).replace("UNDEFINED_VALUE", "PARAMETER");
+  return isOfList && ["PARAMETER", "23505"].includes(code) ? "failed" : code;
+}
+
+async function run(driver: Driver, program: ValueOf<typeof programs>) {
+  const { sql } = driver;
+  await sql`with gone as (delete from log) delete from t`;
+  await sql`insert into t select id, id from generate_series(1, 6) id`;
+  const kept = {
+    conditions: [sql`id > ${2}`],
+    heads: [sql`update t set n = n + 1`],
+    selects: [sql`select * from t`],
+    statements: [sql`insert into log values (0)`],
+  };
+  const results = [];
+  for (const step of program) {
+    try {
+      if ("steps" in step) results.push(await runTransaction(driver, kept, step));
+      else if (step.name in BUILD) void runStep(sql, kept, step);
+      else results.push(await runStep(sql, kept, step));
+    } catch (error) {
+      results.push(failureOf(error as never, "steps" in step));
+    }
+  }
+  const t = seen(await sql`select * from t order by id`);
+  return { results, t, log: seen(await sql`select * from log order by n`) };
+}
+
+/** Searches the values of postgres.js's statements. */
+function hasUndefined(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(hasUndefined);
+  return value instanceof Promise ? hasUndefined(Reflect.get(value, "args")) : value === undefined;
+}
+
+async function inTurn(statements: Statement[]): Promise<unknown[][]> {
+  const results = [];
+  for (const statement of statements) results.push(await statement);
+  return results;
+}
+
+describe.skipIf(whyNoCluster())(`lazySql beside postgres.js ${whyNoCluster() ?? ""}`, () => {
+  let db: Holdfast;
+  let reference: Driver;
+  beforeAll(async () => {
+    const cluster = await startCluster({ replicas: 0 });
+    const bare = postgres(cluster.primary.url(), { max: 1 });
+    db = connect(cluster.primary.url());
+    await db.execute(
+      "create unlogged table t (id int primary key, n int); create unlogged table log (n int)",
+    );
+    reference = {
+      sql: bare as never,
+      begin: (work) =>
+        bare.begin((sql) => {
+          const returned = work(sql as never);
+          // postgres.js 3.4.9 can hang if it finds an `undefined` while another statement is under way.
+          return Array.isArray(returned) && hasUndefined(returned) ? inTurn(returned) : returned;
+        }),
+      batch: async (list) => {
+        const results = await bare.begin((sql) => inTurn(list.map((one) => sql`${one as never}`)));
+        return results.map((rows) => [...rows]);
+      },
+    };
+    return async () => {
+      await Promise.all([bare.end({ timeout: 0 }), db.close()]);
+      await cluster.stop();
+    };
+  });
+
+  function isLikeReference(sql: Tag) {
+    const driver: Driver = {
+      sql,
+      begin: (work) => db.transaction((tx) => work(lazySql(tx)) as Promise<unknown>),
+      batch: async (list) => (await db.batch(list as never)).map(({ rows }) => rows),
+    };
+    return fc.asyncProperty(programs, async (program) => {
+      expect(await run(driver, program)).toEqual(await run(reference, program));
+    });
+  }
+
+  test("each program returns the same, and leaves the same rows", async () => {
+    await fc.assert(isLikeReference(lazySql(db)), { numRuns: 300 });
+  });
+
+  test("the programs detect a tag whose finally() runs a statement again", async () => {
+    const sql = lazySql(db);
+    const repeating: Tag = (...template) =>
+      Object.assign(sql(...template), { finally: () => sql(...template) });
+    const { counterexample } = await fc.check(isLikeReference(repeating), { endOnFailure: true });
+    expect(JSON.stringify(counterexample)).toContain("finally()");
+  });
+});

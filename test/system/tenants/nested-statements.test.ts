@@ -1,0 +1,149 @@
+/** A statement keeps its session, its client and its transaction, whether it is nested or awaited later. */
+
+import { Readable } from "node:stream";
+import { describe, expect, test } from "vitest";
+import { copyTo } from "../../../adapters/copy/mod.ts";
+import { type Holdfast, lazySql, type Session, sql } from "../../../mod.ts";
+import { as, missing, NOBODY, tenants, WAYS, WHO } from "./tenants.ts";
+
+type Handle = Parameters<typeof lazySql>[0];
+type Tag = (strings: TemplateStringsArray, ...values: unknown[]) => never;
+
+const REFUSED = { code: "USAGE", executed: "no" };
+const who = sql.raw(WHO);
+const member = (tenant: string) => [{ role: "member", tenant }];
+
+/** Each sends a query, and resolves to its rows. */
+const NESTINGS: Record<string, (on: Holdfast | Session, query: never) => Promise<unknown>> = {
+  "a batch": async (on, query) => (await on.batch(["select 1", query]))[1]?.rows,
+  "a transaction's list": async (on, query) => (await on.transaction([query]))[0]?.rows,
+  "query()": async (on, query) => (await on.query(query)).rows,
+  "a subquery": async (on, query) => (await on.sql`select * from (${query}) s`).rows,
+  "a lazy statement": async (on, query) => await lazySql(on)`with c as (${query}) table c`,
+  "a list of fragments": async (on, query) => (await on.sql`${[query, sql`limit 1`]}`).rows,
+  "sql.join": async (on, query) => (await on.execute(sql.join([query, query], sql` union `))).rows,
+  "a stream": async (on, query) => await Readable.from(on.stream(query)).toArray(),
+  "a transaction": async (on, query) => {
+    const kept = sql`${query}`;
+    return (await on.transaction((tx) => tx.sql`${kept}`)).rows;
+  },
+  "a reserved connection": async (on, query) => {
+    const kept = sql`${query}`;
+    return (await on.reserve((connection) => connection.query(kept))).rows;
+  },
+};
+
+describe.skipIf(missing)("the session of a statement", () => {
+  const place = tenants();
+
+  describe.each<[string, (on: Handle) => Tag]>([
+    ["db.sql", (on) => on.sql.bind(on) as Tag],
+    ["lazySql", (on) => lazySql(on) as unknown as Tag],
+  ])("of %s", (_, tagOf) => {
+    test.each(Object.entries(NESTINGS))("is not lost in %s", async (_in, send) => {
+      await using db = place.open("direct");
+      await using other = place.open("direct");
+      const ann = db.session(as("t1"));
+      for (const on of [db, db.session(as("t2")), db.session({ withoutTenant: true })]) {
+        await expect(send(on, tagOf(ann)`${who}`)).rejects.toMatchObject(REFUSED);
+        await expect(send(on, tagOf(db)`${tagOf(ann)`${who}`}`)).rejects.toMatchObject(REFUSED);
+      }
+      await expect(send(db, tagOf(other)`${who}`)).rejects.toMatchObject(REFUSED);
+      const outside = (pinned: Handle) => send(db, tagOf(pinned)`${who}`);
+      await expect(db.transaction(outside)).rejects.toMatchObject(REFUSED);
+      await expect(db.reserve(outside)).rejects.toMatchObject(REFUSED);
+    });
+
+    test.each(Object.entries(NESTINGS))(
+      "is that of %s where it loses nothing",
+      async (_in, send) => {
+        await using db = place.open("direct");
+        const ann = db.session(as("t1"));
+        for (
+          const on of [ann, db, db.session(), db.session(as("t1")), db.session({ role: "member" })]
+        ) {
+          expect(await send(ann, tagOf(on)`${who}`)).toEqual(member("t1"));
+        }
+        expect(await send(db, tagOf(db.session())`${who}`)).toEqual(NOBODY);
+        expect(await db.withSession(() => send(db, tagOf(db)`${who}`), as("t1")))
+          .toEqual(member("t1"));
+      },
+    );
+
+    test("a refused write runs nowhere, and the error says where it was made", async () => {
+      await using db = place.open("direct");
+      await using other = place.open("direct");
+      const add = (on: Handle) => db.batch([tagOf(on)`call add('refused', false)`]);
+      await expect(add(other)).rejects.toThrow("on another client");
+      await expect(add(db.session(as("t1")))).rejects.toThrow("another role");
+      await expect(db.transaction(add)).rejects.toThrow("on a transaction");
+      const copy = async () => copyTo(db, sql`copy (${tagOf(other)`table doc`}) to stdout`);
+      await expect(copy()).rejects.toMatchObject(REFUSED);
+      await Promise.all([db.close(), other.close()]);
+      expect(await place.cluster.primary.query("table entry")).toEqual([]);
+    });
+
+    test("a mere clause fits anywhere, except a tenant's in a statement of the login", async () => {
+      await using db = place.open("direct");
+      await using other = place.open("direct");
+      const ann = db.session(as("t1"));
+      const find = async (on: Handle, maker: Handle) => {
+        const clause = tagOf(maker)`where n = ${1} and tenant in ('t2', 'select') for update`;
+        return (await on.sql`${tagOf(maker)``} select tenant from doc ${clause}`).rows;
+      };
+      const found = [{ tenant: "t2" }];
+      expect(await find(db, other)).toEqual(found);
+      expect(await db.transaction((tx) => find(db, tx))).toEqual(found);
+      expect(await find(db.session(as("t2")), ann)).toEqual(found);
+      expect(await find(db.session({ withoutTenant: true }), ann)).toEqual(found);
+      await expect(find(db, ann)).rejects.toMatchObject(REFUSED);
+    });
+
+    test("a transaction's statement fits into that of its savepoint", async () => {
+      await using db = place.open("direct");
+      const { rows } = await db.session(as("t1")).transaction((tx) =>
+        tx.savepoint((inner) => inner.sql`${tagOf(tx)`${who}`}`)
+      );
+      expect(rows).toEqual(member("t1"));
+    });
+  });
+
+  test.each(WAYS)(
+    "%s: a lazy one runs where it was made, or else where it is awaited",
+    async (way) => {
+      await using db = place.open(way);
+      const make = () => ({ query: lazySql(db)`${who}` });
+      const asBob = ({ query }: ReturnType<typeof make>) => db.withSession(() => query, as("t2"));
+      expect(await (await db.withSession(make, as("t1"))).query).toEqual(member("t1"));
+      expect(await asBob(await db.withSession(make, as("t1")))).toEqual(member("t1"));
+      expect(await asBob({ query: lazySql(db.session(as("t1")))`${who}` })).toEqual(member("t1"));
+      expect(await asBob(make())).toEqual(member("t2"));
+      expect(await make().query).toEqual(NOBODY);
+    },
+  );
+
+  test("a tag that was made in one session serves the next", async () => {
+    await using db = place.open("direct");
+    const tag = await db.withSession(() => lazySql(db), as("t1"));
+    expect(await db.withSession(() => tag`${who}`, as("t2"))).toEqual(member("t2"));
+  });
+
+  test("a shared lazy statement does not give its rows to another tenant", async () => {
+    await using db = place.open("direct", { requireTenant: "app.tenant" });
+    const shared = lazySql(db)`${who}`;
+    const rows = await db.withSession(() => shared, as("t1"));
+    await expect(db.withSession(() => shared, as("t2"))).rejects.toMatchObject(REFUSED);
+    await expect(shared).rejects.toMatchObject(REFUSED);
+    expect(await db.withSession(() => shared, as("t1"))).toBe(rows);
+  });
+
+  test("a transaction refuses a lazy statement that was made in another tenant's session", async () => {
+    await using db = place.open("direct");
+    const ann = db.session(as("t1")), bob = lazySql(db.session(as("t2")));
+    await expect(ann.transaction(() => [bob`${who}`])).rejects.toMatchObject(REFUSED);
+    await ann.transaction(async (tx) => {
+      const [query] = await db.withSession(() => [lazySql(tx)`${who}`], as("t2"));
+      await expect(query).rejects.toMatchObject(REFUSED);
+    });
+  });
+});
