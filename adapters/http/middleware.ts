@@ -77,7 +77,7 @@ export function holdfastMiddleware(
     const carried = carriedBy((name) => c.req.header(name), carrier);
     let chosen: HonoSessionOptions | undefined;
     try {
-      if (wrapper.hasSettings) chosen = await settingsOf(options, [c]);
+      if (wrapper.hasSettings) chosen = await settingsOf(db, options, [c]);
     } catch (thrown) {
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
@@ -105,6 +105,5 @@ export function holdfastMiddleware(
     }
     respond(c, responseWith(c.res, header));
   };
-  return (c, next) =>
-    inRequest(db.scoped(), wrapper, honoExchange(c), (adopt) => handle(c, next, adopt));
+  return (c, next) => inRequest(db, wrapper, honoExchange(c), (adopt) => handle(c, next, adopt));
 }

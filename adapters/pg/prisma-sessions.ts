@@ -89,7 +89,7 @@ export function checkPrisma(
   // A pool on one session has no other to mix it with.
   if (settings === undefined || caller === session) return undefined;
   if (facts.separatedInPrisma.has(settings) || !PRISMA_READ.test(text)) return undefined;
-  if (client.settings.tenantRefusal !== undefined) {
+  if (client.settings.requiresTenant) {
     return new UsageError(`Nothing was sent, because ${MIXES}`);
   }
   // oxlint-disable-next-line no-console -- otherwise one tenant could silently receive another tenant's rows

@@ -38,6 +38,8 @@ export interface Exchange {
   readonly request: UnknownRecord;
   /** The request of `node:http`, which stays the same whatever a framework makes of it. */
   readonly incoming: object | undefined;
+  /** What a server of the Fetch API has passed after the request. */
+  readonly env?: unknown;
   /** The response of `node:http`, unless the handler is to return a `Response`. */
   readonly response?: NodeResponse;
   readonly hono?: HonoContext;
@@ -65,13 +67,13 @@ export function exchangeOf([first, second]: readonly unknown[]): Exchange {
   const request = "headers" in given
     ? given
     : fieldsOf(given["request"] ?? fieldsOf(given["event"])["request"]);
-  return { request, incoming: incomingOf(second) };
+  return { request, incoming: incomingOf(second), env: second };
 }
 
 /** The exchange of a Hono context. Hono's middleware imports only this, and so leaves out the other frameworks. */
 export function honoExchange(hono: HonoContext): Exchange {
   const { req, env } = fieldsOf(hono);
-  return { request: fieldsOf(fieldsOf(req)["raw"]), incoming: incomingOf(env), hono };
+  return { request: fieldsOf(fieldsOf(req)["raw"]), incoming: incomingOf(env), env, hono };
 }
 
 /** `@hono/node-server` passes `{ incoming }` as the environment. */

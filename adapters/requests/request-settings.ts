@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Holdfast } from "../../src/holdfast.ts";
 import type { SessionOptions, SettingValue } from "../../src/options/call.ts";
 import type { Exchange } from "./frameworks.ts";
 
@@ -36,9 +37,16 @@ export function hasSettings(options: RequestSettings<never>): boolean {
 
 /** Evaluates `role` and `settings` for one request. The values are validated later, when the session is created. */
 export async function settingsOf<Args extends unknown[]>(
+  db: Holdfast,
   options: RequestSettings<Args>,
   args: Args,
 ): Promise<Pick<SessionOptions, typeof NAMES[number]>> {
+  const scoped = db.scoped();
+  const around = scoped.get()?.defaults;
+  // A request whose tenant is unknown may look it up, as one from outside does.
+  if (around?.request?.tenantRefusal?.(around)) {
+    return await scoped.run(undefined, () => settingsOf(db, options, args));
+  }
   const chosen: Record<string, unknown> = {};
   for (const name of NAMES.filter((one) => one in options)) {
     const option = options[name];

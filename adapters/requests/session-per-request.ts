@@ -134,7 +134,7 @@ export function sessionPerRequest(
         return await result;
       };
       const handled = inRequest(
-        db.scoped(),
+        db,
         wrapper,
         exchange,
         (adopt) => handle(db, options, { args, exchange, adopt }, run),
@@ -209,7 +209,7 @@ async function handle(
   const carried = headerOf && carriedBy(headerOf, carrier);
   let session: Session;
   try {
-    const chosen = hasSettings(defaults) ? await settingsOf(defaults, args) : undefined;
+    const chosen = hasSettings(defaults) ? await settingsOf(db, defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
     session = adopt(db.requestSession(options, carried));

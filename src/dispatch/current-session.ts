@@ -7,6 +7,7 @@
 
 import { UsageError } from "../errors.ts";
 import type { AsyncLocal, Runtime } from "../ports/runtime.ts";
+import { tenantNames } from "../sessions/require-tenant.ts";
 import type { SessionContext } from "../sessions/session-context.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Call } from "../call/prepare-operation.ts";
@@ -33,7 +34,8 @@ interface Frame<S> {
 
 /** Whether a call has other rights in the session than outside. */
 function hasIdentity(session: { readonly defaults: SessionTerms } | undefined): boolean {
-  return session?.defaults.settings !== undefined || session?.defaults.withoutTenant === true;
+  return session?.defaults.settings !== undefined || session?.defaults.withoutTenant === true ||
+    session?.defaults.request?.tenantRefusal !== undefined;
 }
 
 /** The current session of one client. */
@@ -71,6 +73,17 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     return this.#local.run({ session: session?.withoutSignal() }, work);
   }
 
+  /** Throws a `UsageError` if the runtime could lose the session's tenant, and the call would then run as the login. */
+  checkRuntime(session: S): void {
+    const fault = this.#runtime.asyncLocalFault?.();
+    if (fault === undefined || session.internals.client.settings.requiresTenant) return;
+    if (tenantNames(session.defaults).length === 0) return;
+    throw new UsageError(
+      `This session was refused, because a call could run without its role and settings: ${fault}, ` +
+        "or set requireTenant, or query through db.session()",
+    );
+  }
+
   /**
    * Runs `work` with `session` as the current one. Throws a `UsageError` where the runtime cannot do that.
    *
@@ -83,6 +96,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   run<T>(session: S | undefined, work: () => T, isAwaited = false): T {
     this.#local ??= this.#runtime.asyncLocal?.();
     if (this.#local === undefined) throw new UsageError(NO_STORAGE);
+    if (session !== undefined) this.checkRuntime(session);
     const frame: Frame<S> = { session, phase: "calling" };
     const result = this.#local.run(frame, work);
     frame.phase = undefined;

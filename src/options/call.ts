@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { RequestIdentity } from "../sessions/session-context.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
 import type { Isolate } from "../call/state.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
@@ -154,7 +155,7 @@ export interface SessionTerms extends SessionDefaults {
   readonly settings?: SessionSettings | undefined;
   readonly withoutTenant?: boolean;
   /** Equal for all sessions of one request. */
-  readonly request?: object | undefined;
+  readonly request?: RequestIdentity | undefined;
   /** @internal */
   readonly isolate?: Isolate | undefined;
 }

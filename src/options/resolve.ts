@@ -4,6 +4,7 @@
  * @module
  */
 
+import { requestRefusal } from "../sessions/require-tenant.ts";
 import type { CircuitOptions } from "../health/rules/circuit-breaker.ts";
 import { STRATEGY_NAMES, strategyFor } from "../routing/balance/mod.ts";
 import type { Strategy } from "../routing/balance/strategy.ts";
@@ -96,8 +97,9 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     alerts: has.alerts?.readOptions(inspector, given["alerts"]) ?? NO_ALERTS,
     ...read(given["classify"], readClassify) ?? { writingFunctions: [], readingFunctions: [] },
     session: read(given["session"], readYourWrites) ?? { ...group("session"), bookmarkSecrets: [] },
+    requiresTenant: given["requireTenant"] !== undefined,
     tenantRefusal: has.sessionSettings &&
-      read(given["requireTenant"], has.sessionSettings.readRequired),
+      (read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal),
     closeTimeoutMs,
     observer,
     warnings: given.warnings,

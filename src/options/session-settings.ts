@@ -12,7 +12,7 @@ import {
   type SessionSettings,
   settingsOf,
 } from "../model/session-settings.ts";
-import { tenantRefusal } from "../sessions/require-tenant.ts";
+import { requestRefusal, tenantRefusal } from "../sessions/require-tenant.ts";
 import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
@@ -67,7 +67,7 @@ export function readRequired(
   const given = [value].flat();
   if (given.length > 0 && given.every((name) => typeof name === "string" && name !== "")) {
     const names = (given as string[]).map(foldName);
-    return (session) => tenantRefusal(names, session);
+    return (session) => requestRefusal(session) ?? tenantRefusal(names, session);
   }
   inspector.refuse(
     "requireTenant",

@@ -17,7 +17,17 @@ import { OTHER_SETTINGS, type SessionSettings } from "../model/session-settings.
 export interface SessionIdentity {
   readonly settings?: SessionSettings | undefined;
   readonly withoutTenant?: boolean;
+  readonly request?: RequestIdentity | undefined;
 }
+
+/** What the sessions of one request share. */
+export interface RequestIdentity {
+  /** If the request's tenant is unknown: the error for the calls of a session that has none of its own. */
+  readonly tenantRefusal: TenantRefusal | undefined;
+}
+
+/** Returns the error for the calls of a session, or `undefined` if they may run. */
+export type TenantRefusal = (session: SessionIdentity) => Error | undefined;
 
 /**
  * Access to a client's current session, for folders that may not import the class `Session`.

@@ -10,8 +10,8 @@ import type {
   FailoverScope,
   FailoverSettings,
 } from "../failover/state.ts";
-import type { SessionContext, SessionIdentity } from "./session-context.ts";
 import type { StatementOwner } from "../statement/tag/fragment.ts";
+import type { SessionContext, TenantRefusal } from "./session-context.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
 
 /** The settings for reading your own writes. */
@@ -27,8 +27,10 @@ export interface ReadYourWritesSettings {
 /** The settings for sessions, and those of the folders below. */
 export interface BookmarkSettings extends FailoverSettings {
   readonly session: ReadYourWritesSettings;
-  /** With `requireTenant`: the error for the calls of a session that has no tenant. */
-  readonly tenantRefusal?: ((session: SessionIdentity) => Error | undefined) | undefined;
+  /** Whether `requireTenant` is set. */
+  readonly requiresTenant: boolean;
+  /** Refuses a session that has no tenant, if `requireTenant` or its request needs one. */
+  readonly tenantRefusal?: TenantRefusal | undefined;
 }
 
 /** The parts of a client that sessions use. */

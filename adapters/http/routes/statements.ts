@@ -85,7 +85,7 @@ function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
 export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Promise<Session> {
   const open = () => Promise.resolve(sessionOf(db, c, c.req.header(BOOKMARK_HEADER)));
   // The current session may be another request's.
-  const session = await inRequest(db.scoped(), { hasSettings: false }, exchangeOf([c]), open);
+  const session = await inRequest(db, { hasSettings: false }, exchangeOf([c]), open);
   return session.withDefaults({ ...session.defaults, isolate });
 }
 

@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { Hono } from "hono";
 import { connect } from "../../../adapters/postgres/mod.ts";
 import { sessionMiddleware } from "../../../mod.ts";
+import { serveHono } from "./serve-hono.ts";
 
 const db = connect(process.argv[2]);
 const WHO = "select coalesce(nullif(current_setting('app.tenant', true), ''), 'none') as id";
@@ -32,22 +33,17 @@ async function look(): Promise<object> {
   const socket = createConnection(port, "127.0.0.1");
   socket.write("GET /open HTTP/1.0\r\n\r\n");
   const withoutHost = /none|t1/.exec(await text(socket))?.[0];
+  const sameHeaders = fetch(`${url}/open`, { headers: { tenant: "t1" } });
   return {
     subrequests: await bodies(app.request("/open?a"), app.request("/open?a", { headers })),
-    outside: [...await bodies(fetch(`${url}/open`), fetch(`${url}/tenant`)), withoutHost],
+    outside: [
+      ...await bodies(fetch(`${url}/open`), fetch(`${url}/tenant`), sameHeaders),
+      withoutHost,
+    ],
   };
 }
 
-async function serve(): Promise<number> {
-  const options = { hostname: "127.0.0.1", port: 0, fetch: app.fetch, onListen() {} };
-  const own = Reflect.get(globalThis, "Deno") ?? Reflect.get(globalThis, "Bun");
-  const server = own?.serve(options, app.fetch);
-  if (server) return (server.addr ?? server).port;
-  const { serve: onNode } = await import("@hono/node-server");
-  return await new Promise((resolve) => onNode(options, (address) => resolve(address.port)));
-}
-
-const port = await serve();
+const port = await serveHono(app);
 const url = `http://127.0.0.1:${port}`;
 const running = await (await fetch(`${url}/first`, { headers: { tenant: "t1" } })).json();
 console.log(JSON.stringify({ running, answered: await look() }));

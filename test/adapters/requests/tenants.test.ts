@@ -108,7 +108,7 @@ describe.skipIf(missing)("a tenant for each request", () => {
           }),
         })).json();
       expect(await sessionPerRequest(db, (_request: Request) => ask(api), tenant)(requestOf("t1")))
-        .toMatchObject({ rows: [{ id: null }] });
+        .toMatchObject({ error: { code: "USAGE" } });
       expect(await ask(new Hono().use(sessionMiddleware(db, tenant)).route("/", api)))
         .toMatchObject({ rows: [{ id: "t2" }] });
     });
@@ -229,7 +229,7 @@ describe.skipIf(missing)("a tenant for each request", () => {
           path(`../../../node_modules/.bin/${runtime}`),
           args,
         );
-        const seen = { subrequests: ["t1", "t1"], outside: ["none", "none", "none"] };
+        const seen = { subrequests: ["t1", "t1"], outside: ["none", "none", "none", "none"] };
         expect(JSON.parse(stdout)).toEqual({ running: seen, answered: seen });
       },
     );

@@ -17,6 +17,11 @@ declare module "cloudflare:workers" {
   export const env: Readonly<Record<string, unknown>>;
 }
 
+declare module "cloudflare:node" {
+  /** Passes a request to the server of `node:http` that listens on `port`. */
+  export function handleAsNodeRequest(port: number, request: Request): Promise<Response>;
+}
+
 interface ExecutionContext {
   waitUntil(promise: Promise<unknown>): void;
   passThroughOnException(): void;
