@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isOfBunServer } from "../runtimes/bun-request.ts";
 import { headersOf } from "./exchange.ts";
 import { type Exchange, fieldsOf, type UnknownRecord } from "./frameworks.ts";
 
@@ -58,13 +59,6 @@ function isImmutable(headers: Headers): boolean {
   } catch {
     return true;
   }
-}
-
-/** Bun passes its server to the handler. It knows the address of a request that it has received, but not of a copy. */
-function isOfBunServer(request: object, env: unknown): boolean {
-  if (!("Bun" in globalThis && request instanceof Request)) return false;
-  const server = fieldsOf(env) as { requestIP?(request: Request): unknown };
-  return Boolean(server.requestIP?.(request));
 }
 
 /** Whether the request is a Lambda event, and that of another invocation than `caller`. */

@@ -18,6 +18,7 @@ const RUNTIMES = [
   "signer",
   "buffer-of",
   "body-context",
+  "bun-request",
   "bun-response",
   "unique-id",
   "print",

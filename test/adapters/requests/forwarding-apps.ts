@@ -74,7 +74,9 @@ function toRequest({ url, headers }: IncomingMessage): Request {
 }
 
 export function expressApp(db: Holdfast): RequestListener {
-  const inner = sessionPerRequest(db, (_: Request) => visibleTenants(db), { bookmark: "cookie" });
+  const inner = sessionPerRequest(db, (_request: Request) => visibleTenants(db), {
+    bookmark: "cookie",
+  });
   const routeTo = (handler: Handler) => async (req: IncomingMessage, res: ServerResponse) =>
     res.end(await (await handler(toRequest(req))).text());
   return express()

@@ -56,7 +56,8 @@ test("an explicit session is not refused", async () => {
 
 test("in node:http the refusal is a 500, and does not end the process", async () => {
   using _log = vi.spyOn(console, "error").mockImplementation(() => {});
-  const url = await listen(sessionPerRequest(clientOn("1.3.14"), run, TENANT));
+  const answer = (_req: unknown, res: { end(): unknown }) => res.end();
+  const url = await listen(sessionPerRequest(clientOn("1.3.14"), answer, TENANT));
   expect((await fetch(url)).status).toBe(500);
 });
 

@@ -27,7 +27,7 @@ describe.skipIf(missing)("a request that may be a tenant's subrequest", () => {
 
   const look = () => visible(db).catch(codeOf);
   const handle = <T>(request: object, work: () => T, options: object = {}) =>
-    sessionPerRequest(db, (_: object) => work(), options)(request);
+    sessionPerRequest(db, (_request: object) => work(), options)(request);
   const inDoubt = <T>(work: () => T) =>
     handle(requestWith(), () => handle(forwarded(), work), as("t1"));
 
@@ -53,7 +53,7 @@ describe.skipIf(missing)("a request that may be a tenant's subrequest", () => {
     const { response } = await handle(requestWith(), async () => ({
       response: await handle(forwarded(), () => new Response(webStream(db))),
     }), as("t1"));
-    expect(await response.text().catch(codeOf)).toBe(REFUSED);
+    expect(await response.text().then((text) => text.trim(), codeOf)).toBe(REFUSED);
   });
 
   test("is refused in a session that is not made the current one", async () => {
