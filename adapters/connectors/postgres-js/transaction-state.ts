@@ -24,6 +24,8 @@ const MAY_BE_SCRIPT = /;\s*\S/;
  * leave a transaction open.
  */
 const PLAIN_END = /^\s*(?:commit|end|rollback|abort)[\s;]*$/i;
+/** Matches one DO block, whose `begin` and `end` are no transaction control. */
+const DO_BLOCK = /^do \$\$[^$]*\$\$$/;
 
 /**
  * Infers the transaction state after `text` has run. Returns `undefined` if the server has to be queried.
@@ -35,10 +37,14 @@ export function stateAfter(
   text: string,
   answer: Pick<Answer, "command"> | undefined,
 ): TransactionState | undefined {
-  if (!MAY_CONTROL.test(text)) return answer === undefined && before === "open" ? "failed" : before;
+  if (!MAY_CONTROL.test(text) || DO_BLOCK.test(text)) {
+    return answer === undefined && before === "open" ? "failed" : before;
+  }
   if (answer === undefined || MAY_BE_SCRIPT.test(text)) return undefined;
   const { command = "" } = answer;
   if (command === "BEGIN" || command === "START TRANSACTION") return "open";
   if (!["COMMIT", "ROLLBACK", "PREPARE TRANSACTION"].includes(command)) return before;
+  // The query would take the new transaction's snapshot.
+  if (text === "commit and chain") return "open";
   return PLAIN_END.test(text) ? "idle" : undefined;
 }

@@ -29,6 +29,8 @@ export interface PoolerOptions {
   readonly size?: number;
   /** `max_prepared_statements`, where the version knows it. @default {0} */
   readonly prepared?: number;
+  /** Its `connect_query`, without single quotes. */
+  readonly connectQuery?: string;
   /** Other lines of its `[pgbouncer]` section. */
   readonly settings?: Readonly<Record<string, string | number>>;
   /** @default the cluster's primary */
@@ -124,7 +126,8 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
     ...options.settings,
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
-  const databases = `[databases]\n* = host=127.0.0.1 port=${node.port}\n`;
+  const onConnect = options.connectQuery ? ` connect_query='${options.connectQuery}'` : "";
+  const databases = `[databases]\n* = host=127.0.0.1 port=${node.port}${onConnect}\n`;
   writeOwned(join(folder, "ini"), `${databases}[pgbouncer]\n${lines.join("\n")}\n`);
   return await runPooler("pgbouncer", [join(folder, "ini")], { folder, port, node });
 }

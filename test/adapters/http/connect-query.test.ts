@@ -1,0 +1,143 @@
+/** The HTTP API leaves a server session of PgBouncer with the role and settings that its transaction has found. */
+
+import pg from "pg";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
+import { OTHER_SETTINGS_FOUND } from "../../../adapters/session-reset/found-settings.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { startPooler, whyNoPooler } from "../../support/cluster/pooler.ts";
+import { SUPERUSER } from "../../support/cluster/roles.ts";
+import { startHttpApi, type TestRequestOptions } from "./fixture.ts";
+
+const SCHEMA = `
+create function leave(n int default 1) returns int language plpgsql as $$ begin
+  reset all; reset session authorization; reset role; set work_mem = 77; set app.tenant = ann;
+  return 1 / n;
+end $$;
+create procedure job(n int) language plpgsql as 'begin perform leave(); commit; perform 1 / n; end';
+create table notes (n int);
+grant all on notes to public`;
+const SETTINGS =
+  "set search_path = shop, public; set statement_timeout = 54321; set temp_buffers = 200";
+const STATE = `select session_user, current_user, current_setting('search_path') as path,
+  current_setting('statement_timeout') as timeout, current_setting('work_mem') as memory,
+  coalesce(current_setting('app.tenant', true), '') as tenant`;
+
+const STREAM = { headers: { accept: "application/x-ndjson" } };
+const SERIALIZABLE = "set transaction isolation level serializable";
+const one = (statement: string, ...params: unknown[]) => ({ statement, params });
+const all = (...texts: string[]) => ({ statements: texts.map((text) => one(text)) });
+const forging = (code: string) =>
+  one(`select leave(); commit; do $$ begin raise sqlstate '${code}'; end $$`);
+
+const REQUESTS: readonly [path: string, body: object, succeeds: boolean, TestRequestOptions?][] = [
+  ["/query", one("select 1"), true],
+  ["/query", one("select leave($1)", 1), true],
+  ["/query", one("select leave(0)"), false],
+  ["/query", one("select leave()"), true, STREAM],
+  ["/query", one("select leave(0)"), false, STREAM],
+  ["/query", one("select leave()"), true, { as: "read" }],
+  ["/query", one("select leave()"), true, { as: "read", ...STREAM }],
+  ["/transaction", all("select leave()", "select 1"), true],
+  ["/transaction", all("select leave()", "select 1 / 0"), false],
+  ["/transaction", { ...all("select leave()", "select 1"), readOnly: true }, true, { as: "read" }],
+  ["/sql", { queries: [{ query: "select leave()" }, { query: "select 1" }] }, true],
+  ["/execute", one("vacuum notes"), true],
+  ["/execute", one("call job(1)"), true],
+  ["/execute", one("call job($1)", 1), true],
+  ["/execute", one(`${SERIALIZABLE}; select leave()`), true],
+  ["/execute", one(`begin; ${SERIALIZABLE}; select leave(); commit`), true],
+  ["/execute", one("begin; select (; commit"), false],
+  ["/execute", one("begin; select from from; commit"), false],
+  ["/execute", forging(OTHER_SETTINGS_FOUND), false],
+  ["/execute", forging("22P02"), false],
+];
+
+describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_query", () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 0 });
+    await cluster.primary.query(`${SCHEMA}; create role web role "${cluster.user}"`);
+  });
+  afterAll(() => cluster?.stop());
+
+  describe.each([postgres, postgresJs])("with %o", (connector) => {
+    async function start(mode: "session" | "transaction", identity = "role") {
+      const connectQuery = `${SETTINGS}; set ${identity} web`;
+      // DISCARD ALL would remove the settings when a client leaves.
+      const settings = { server_reset_query: "" }, size = mode === "session" ? 4 : 1;
+      const pooler = await startPooler(cluster, { mode, size, connectQuery, settings });
+      onTestFinished(() => pooler[Symbol.asyncDispose]());
+      const url = new URL(pooler.url());
+      if (identity !== "role") url.username = SUPERUSER;
+      const other = await new pg.Client(url.href).connect();
+      onTestFinished(() => other.end());
+      const endpoint = {
+        id: "main",
+        role: "primary",
+        ...mode === "session" && { pooler: mode },
+      } as const;
+      const newApi = () =>
+        startHttpApi(cluster, {}, {
+          endpoints: [{ ...endpoint, connector: connector(url.href) }],
+          pool: { min: 0, max: 1 },
+        });
+      return { newApi, other };
+    }
+
+    test.each(
+      [
+        ["transaction", "role"],
+        ["transaction", "session authorization"],
+        ["session", "role"],
+      ] as const,
+    )("a first request in %s mode keeps the %s and the settings", async (mode, identity) => {
+      const { newApi, other } = await start(mode, identity);
+      const { rows } = await other.query(STATE);
+      expect(rows).toMatchObject([{ current_user: "web", timeout: "54321ms" }]);
+      for (const [path, body, succeeds, how] of REQUESTS) {
+        await using api = await newApi();
+        const { status, text } = await api.request(`POST ${path}`, body, how);
+        expect(
+          [status === 200, (await api.db.query(STATE)).rows],
+          JSON.stringify([body, how, text]),
+        )
+          .toEqual([succeeds, rows]);
+      }
+    });
+
+    test("keeps what another client has changed since the last request", async () => {
+      const { newApi, other } = await start("transaction");
+      await using api = await newApi();
+      for (const [at, [path, body, succeeds, how]] of REQUESTS.entries()) {
+        await api.request("POST /execute", one("select 1"));
+        await other.query(`set search_path = "it's $$ \\ ü${at}", public`);
+        const { rows } = await other.query(STATE);
+        const { status, text } = await api.request(`POST ${path}`, body, how);
+        expect([status === 200, (await other.query(STATE)).rows], JSON.stringify([body, how, text]))
+          .toEqual([succeeds, rows]);
+      }
+    });
+
+    test("a transaction that begins again keeps its isolation level, and writes once", async () => {
+      const { newApi, other } = await start("transaction");
+      await using api = await newApi();
+      await api.request("POST /execute", one("delete from notes"));
+      await other.query("set work_mem = 99");
+      const body = all("show transaction_isolation", "insert into notes values (1)");
+      const { text } = await api.request("POST /transaction", {
+        ...body,
+        isolation: "serializable",
+      });
+      expect(text).toContain('"serializable"');
+      expect((await other.query("table notes")).rows).toEqual([{ n: 1 }]);
+    });
+
+    test("a setting that cannot be set again fails no request", async () => {
+      await using api = await (await start("transaction")).newApi();
+      const body = all("create temp table mine on commit drop as select 1");
+      expect(await api.request("POST /transaction", body)).toMatchObject({ status: 200 });
+    });
+  });
+});
