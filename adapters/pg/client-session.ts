@@ -19,6 +19,7 @@ import { hasEffects } from "../../src/statement/session/code.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import {
   ClientCancel,
+  LOCKS_ENDED,
   type ReleaseAction,
   type SessionListener,
   SessionLoss,
@@ -64,6 +65,10 @@ export class ClientSession implements HoldingClient {
   #isReleased: boolean | undefined;
   /** Set when the client's server session was lost or could not be opened. */
   #loss: SessionLoss | undefined;
+  /** Whether state may have been lost before the current statement. */
+  #followsLoss = false;
+  /** The errors of the losses that the application has caused itself, by its last timeout or abort. */
+  #causedByCancel: readonly (Error | undefined)[] = [];
 
   constructor(group: ClientGroup, listener: SessionListener) {
     this.#group = group;
@@ -106,6 +111,7 @@ export class ClientSession implements HoldingClient {
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
     if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
+    this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
     const statement = this.#running = { plan, bound, needs };
     // A setting that is sent with each statement would hide the value that a function has set.
     const isDeferred = group.keepsConnections && !this.#sendsSettings ||
@@ -364,6 +370,7 @@ export class ClientSession implements HoldingClient {
   readonly #onError = (error: Error): void => {
     const { script } = this.#carried, statement = this.#running as Statement;
     this.#noteFailure(statement, error);
+    if (isTimeout(error) || this.#cancel.isAborted) this.#noteCancel(error);
     this.#afterStatement(statement.needs, false);
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) {
@@ -374,6 +381,10 @@ export class ClientSession implements HoldingClient {
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
     this.#settle?.(undefined, thrown);
   };
+
+  #noteCancel(error: Error): void {
+    if (!this.#followsLoss) this.#causedByCancel = [error, this.own.possibleLoss?.error];
+  }
 
   /** If a `begin`, a `set` or the session is lost, the statements queued behind must not run. */
   #noteFailure({ plan, needs }: Statement, error: Error): void {
@@ -402,7 +413,9 @@ export class ClientSession implements HoldingClient {
     if (this.#cancel.isAborted) {
       if (state.isNeeded) {
         void own.reservation?.release(true);
-        return this.lostState(new Error("The caller aborted"), undefined, state.isInTransaction);
+        const error = new Error("The caller aborted");
+        if (!hasSucceeded) this.#noteCancel(error);
+        return this.lostState(error, undefined, state.isInTransaction);
       }
       own.unreserve();
       this.#cancel = new ClientCancel(this.#group.session.signal);
@@ -419,13 +432,18 @@ export class ClientSession implements HoldingClient {
   }
 
   lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
-    // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
-    const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
+    const hadLocks = this.own.state.locks && !this.#group.session.client.closed;
     // Without an error, the pool and the lock's holder would learn of it at the end, which may wait for the catalog.
-    if ((this.#isReleased || mustBeHeard) && !this.#running) fatal ??= new Error(LOST);
-    const report = (): void => this.#listener.lost(fatal, mustBeHeard);
+    if ((this.#isReleased || hadLocks) && !this.#running) fatal ??= new Error(LOST);
+    const report = (): void => {
+      // Without a cancelled statement's error, nothing else would tell the application that it hears no notifications,
+      // or that another process has its lock.
+      const isCancel = this.#causedByCancel.includes(error);
+      if (hadLocks && isCancel) console.warn(LOCKS_ENDED);
+      this.#listener.lost(fatal, hadLocks && !isCancel);
+    };
     // The catalog may show the lock only after the loss of other state was reported.
-    if (this.#loss && mustBeHeard) nextTick(report);
+    if (this.#loss && hadLocks) nextTick(report);
     this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
 }

@@ -14,6 +14,10 @@ import { isTimeout } from "./to-pg-error.ts";
 const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
 const TO_SAVEPOINT = /^\s*rollback\s+(?:(?:work|transaction)\s+)?to\b/i;
 
+export const LOCKS_ENDED: string =
+  "holdfast/pg: a timeout or an abort has closed a client's connection, so its advisory locks and LISTENs have ended. " +
+  "Take them again on another client, or use statement_timeout, which keeps the connection";
+
 /** Receives the asynchronous events of a client's connection: notifications, notices and connection loss. */
 export interface SessionListener {
   notified(notification: Notification): void;

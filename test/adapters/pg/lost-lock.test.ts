@@ -1,4 +1,4 @@
-/** A lost lock or channel ends a process that has no `error` listener, as with `pg`. No other loss does. */
+/** A lost lock or channel ends a process that has no `error` listener, as with `pg`, unless a timeout or an abort has closed the connection. */
 
 import { once } from "node:events";
 import { setImmediate } from "node:timers/promises";
@@ -30,6 +30,31 @@ await other.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity 
 `;
 /** Without this, the other connection keeps the process alive until the error. */
 const GO_ON = `await own.query("select 1").catch(() => {}); await other.end(); await own.end();`;
+
+/** Each job has a lock or a channel, catches a timeout or an abort, and prints whether its client still answers. */
+const CANCELLED = `
+import { promisify } from "node:util";
+import { Client, Pool } from "./adapters/pg/mod.ts";
+const config = { connectionString: process.argv[1], query_timeout: 2000 }, SLOW = "select pg_sleep(60)";
+const LOCK = "select pg_advisory_lock_shared(20)";
+let key = 20;
+async function job(kind, texts) {
+  const pool = kind === "Client" ? undefined : new Pool(config);
+  const client = kind === "pool.query" ? pool : await (pool ?? new Client(config)).connect();
+  const query = kind === "callback" ? promisify(client.query.bind(client)) : (text) => client.query(text);
+  for (const text of texts) await query(text);
+  const slow = () => query(SLOW).catch(() => {});
+  await (kind === "abort" ? pool.holdfast.withSession(slow, { signal: AbortSignal.timeout(200) }) : slow());
+  if (texts.includes("begin")) await query("rollback");
+  if (client !== pool) console.log(await query("select 1").then(() => "answers", () => "refuses"));
+  await pool?.query("select 1");
+  client.release?.();
+  await (pool ?? client).end();
+}
+await Promise.all(["Client", "Pool", "callback", "abort", "pool.query"].flatMap((kind) =>
+  [[LOCK], ["listen news"], [LOCK, "begin"], ["select take(" + ++key + ")"]].map((texts) => job(kind, texts))
+));
+`;
 
 describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
   const at = ground(SCHEMA);
@@ -63,6 +88,24 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     ["Pool", "select pg_advisory_lock(3)", "select pg_advisory_unlock(3)"],
   ])("leaves the process of a %s running after %s", async (args) => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
+  });
+
+  test("by a caught timeout or abort ends the client with a warning, and not the process", async () => {
+    const args = ["--input-type=module", "-e", CANCELLED, at.cluster.primary.url()];
+    expect(await run("node", args, ROOT)).toMatchObject({
+      code: 0,
+      stdout: "refuses\n".repeat(16),
+      stderr: expect.stringContaining("advisory locks and LISTENs have ended"),
+    });
+  });
+
+  test("ends the process if a lock that was taken after a timeout is lost", async () => {
+    const afterTimeout = PROGRAM.replace('"loser"', '"loser", query_timeout: 1000')
+      .replace("query(text)", "query(text).catch(() => {})");
+    const texts = ["select twice(1), pg_sleep(60)", "select pg_advisory_lock(30)"];
+    const args = ["--input-type=module", "-e", afterTimeout, at.cluster.primary.url(), "Client"];
+    expect(await run("node", [...args, ...texts], ROOT))
+      .toMatchObject({ code: 1, stderr: expect.stringMatching(/terminat/) });
   });
 
   /** A holdfast client, and an outage that has begun when `cut()` resolves: a new connection gets no answer. */
