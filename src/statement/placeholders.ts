@@ -9,6 +9,7 @@
 
 import { ParameterError } from "../errors.ts";
 import type { Dialect } from "../model/statement.ts";
+import { foreignSqlOf } from "../model/values/parameter-rule.ts";
 import { isWordPart } from "./chars.ts";
 import { type Edit, findQuestionMarks } from "./question-marks.ts";
 import { scan, type Scanned, withElements } from "./lists.ts";
@@ -123,7 +124,7 @@ function rewrite(text: string, edits: readonly Edit[], marks: readonly number[])
 
 /**
  * Checks the parameters and returns them. Throws a `ParameterError` if their number is not what the text needs,
- * or if one is `undefined`. No message contains a parameter's value.
+ * or if one is `undefined` or another library's SQL. No message contains a parameter's value.
  */
 export function bind(plan: PlaceholderPlan, params: readonly unknown[]): readonly unknown[] {
   const given = params.length;
@@ -132,8 +133,10 @@ export function bind(plan: PlaceholderPlan, params: readonly unknown[]): readonl
     throw new ParameterError(describe(plan, expected, given), expected, given);
   }
   for (let at = 0; at < given; at++) {
-    if (params[at] === undefined) {
-      const message = `Parameter ${at + 1} of ${given} is undefined: pass null for SQL's NULL`;
+    const value = params[at];
+    const flaw = value === undefined ? "undefined: pass null for SQL's NULL" : foreignSqlOf(value);
+    if (flaw !== undefined) {
+      const message = `Parameter ${at + 1} of ${given} is ${flaw}`;
       throw new ParameterError(message, expected, given);
     }
   }

@@ -8,6 +8,7 @@
 
 /** Marks SQL fragments. Two copies of the package share it, and nothing parsed from JSON can have it. */
 export const FRAGMENT: symbol = Symbol.for("holdfast.sql");
+const DRIZZLE_CLASS = Symbol.for("drizzle:entityKind");
 
 /** UTF-8 has no bytes for a lone surrogate: an encoder would quietly send U+FFFD in its place. */
 export const LONE_SURROGATE = "invalid Unicode (a lone surrogate)";
@@ -39,8 +40,37 @@ export function nonValueOf(value: unknown): string | undefined {
   if (FRAGMENT in value) {
     return "an SQL fragment: put it directly into an sql`…` template, and a list of them into sql.join()";
   }
+  const foreignSql = foreignSqlOf(value);
+  if (foreignSql !== undefined) return foreignSql;
   // The value wrappers of postgres.js, such as `sql.json()`, have `catch` too, but also a `type`.
   return hasMethod(value, "catch") && !("type" in value) ? PROMISE : undefined;
+}
+
+/** Names another library's SQL. It does not look inside. */
+export function foreignSqlOf(value: unknown): string | undefined {
+  const library = typeof value === "object" && value !== null ? sqlLibraryOf(value) : undefined;
+  if (library === undefined) return undefined;
+  return `SQL of ${library}, which is no value: write it with the sql of "holdfast", or run it first if it is a query`;
+}
+
+/**
+ * The library whose fragment, column, table or query builder an instance is. It goes by methods and symbols, which a
+ * minifier keeps and JSON cannot have. The fragments of postgres.js and Neon are promises.
+ */
+function sqlLibraryOf(value: object): string | undefined {
+  // The proxy of a view or a subquery hides its `constructor`.
+  const ofClass: unknown = Reflect.getPrototypeOf(value)?.constructor;
+  if (ofClass === Object || typeof ofClass !== "function") return undefined;
+  if (DRIZZLE_CLASS in ofClass) return "Drizzle";
+  if ("toOperationNode" in value && !hasOwnForm(value)) return "Kysely";
+  // The class of `sql.unsafe()` has no method, but Neon's bundle assigns its name.
+  return "sql" in value && ofClass.name === "UnsafeRawSql" ? "Neon's driver" : undefined;
+}
+
+/** An application's class may be both an expression of Kysely and a value. */
+function hasOwnForm(value: object): boolean {
+  return Object.keys(value).length > 0 || value.toString !== Object.prototype.toString ||
+    "toJSON" in value || "toPostgres" in value;
 }
 
 /** Returns what a value's own method has produced. Throws a `TypeError` if it has a flaw. */
@@ -73,7 +103,7 @@ function isPlainData(value: unknown, depth: number): boolean {
   }
   if (value.constructor !== Object) return kindOf(value) === "Date";
   for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
-  return !(FRAGMENT in value || Symbol.toStringTag in value);
+  return !(FRAGMENT in value || Symbol.toStringTag in value || sqlLibraryOf(value) !== undefined);
 }
 
 /** The replacer. `value` is the result of `toJSON`, if there is one. */

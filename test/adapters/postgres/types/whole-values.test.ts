@@ -17,6 +17,7 @@ import { VERSIONS } from "../../connectors/postgres-js/versions.ts";
 import { type Far, startFar } from "../../connectors/remote/far.ts";
 import { SEED } from "../../../support/seed.ts";
 import { BEYOND_JSON, DATA, KINDS, nested, type Sample } from "./value-kinds.ts";
+import { FOREIGN_SQL, LIKE_FOREIGN_SQL } from "./foreign-sql.ts";
 import { seedCount } from "../../../support/short.ts";
 
 type Options = { readonly timestamp?: "utc" | "local" };
@@ -78,6 +79,15 @@ test("for MySQL, what JSON cannot hold is stringified in a document, and not emp
 
 test("a fragment is refused before the call to a pool object drops its mark", () => {
   expect(isCloneable([{ n: sql`1` }])).toBe(false);
+});
+
+test("another library's SQL is refused for MySQL and for a pool object", () => {
+  for (const [kind, value] of FOREIGN_SQL) {
+    for (const whole of [value, [value], { value }]) {
+      expect(() => literalOf(whole, 1), kind).toThrow("Parameter 1");
+      expect(isCloneable(whole), kind).toBe(false);
+    }
+  }
 });
 
 describe.skipIf(whyNoCluster())("values", () => {
@@ -156,6 +166,25 @@ describe.skipIf(whyNoCluster())("values", () => {
         examples: KINDS.map((one): [Sample, string, Store] => [one, "text", STORES.query]),
       });
       for (const { value } of DATA) expect(await cast("jsonb", { value })).toMatch("77");
+    });
+
+    test("another library's SQL is refused, and JSON with its keys is stored", async () => {
+      for (const [kind, value] of FOREIGN_SQL) {
+        const places = { text: value, "text[]": [value], json: { list: [value] } };
+        for (const [type, whole] of Object.entries(places)) {
+          for (const store of [STORES.query, STORES.bulk]) {
+            const outcome = await store(db, type, whole).catch((error: HoldfastError) =>
+              error.sqlState
+            );
+            expect.soft(outcome, `${kind} for ${type}`).toBe("PARAMETER");
+          }
+        }
+      }
+      await expect(db.sql`update t set ${sql.update({ text: FOREIGN_SQL[0]?.[1] })}`)
+        .rejects.toThrow('write it with the sql of "holdfast"');
+      for (const value of LIKE_FOREIGN_SQL) {
+        expect(await STORES.query(db, "json", value)).toBe(JSON.stringify(value));
+      }
     });
 
     test("typed arrays, Temporal and toPostgres() are stored", async () => {
