@@ -164,7 +164,8 @@ async function runCommitting(session: PoolerSession, step: Step): Promise<StepsO
   // An open block keeps the session whose settings the first attempt has checked.
   await session.rollBack({ beginsAgain: holdsSession === true });
   const before = connection.inTransaction === true ? [COMMIT] : [];
-  const how = { prepare: true, mayStay: false, isOneOff: true, holdsSession };
+  // That attempt has also described the parameters. Another Describe would let the pooler pass the session on.
+  const how = { prepare: true, mayStay: false, isOneOff: !holdsSession, holdsSession };
   const steps = [...before, step, BEGIN, ...ending(session)]
     .map((one) => ({ ...one, options: { ...one.options, ...how } }));
   const { answers, failure } = await runAll(connection, steps);

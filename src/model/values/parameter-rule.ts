@@ -58,13 +58,17 @@ export function foreignSqlOf(value: unknown): string | undefined {
  * minifier keeps and JSON cannot have. The fragments of postgres.js and Neon are promises.
  */
 function sqlLibraryOf(value: object): string | undefined {
-  // The proxy of a view or a subquery hides its `constructor`.
-  const ofClass: unknown = Reflect.getPrototypeOf(value)?.constructor;
+  const ofClass = classOf(value);
   if (ofClass === Object || typeof ofClass !== "function") return undefined;
   if (DRIZZLE_CLASS in ofClass) return "Drizzle";
   if ("toOperationNode" in value && !hasOwnForm(value)) return "Kysely";
   // The class of `sql.unsafe()` has no method, but Neon's bundle assigns its name.
   return "sql" in value && ofClass.name === "UnsafeRawSql" ? "Neon's driver" : undefined;
+}
+
+/** From the prototype, because Drizzle's proxy of a view hides its `constructor`. */
+function classOf(value: object): unknown {
+  return Reflect.getPrototypeOf(value)?.constructor;
 }
 
 /** An application's class may be both an expression of Kysely and a value. */
@@ -101,9 +105,9 @@ function isPlainData(value: unknown, depth: number): boolean {
     for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth + 1)) return false;
     return true;
   }
-  if (value.constructor !== Object) return kindOf(value) === "Date";
+  if (classOf(value) !== Object) return kindOf(value) === "Date";
   for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
-  return !(FRAGMENT in value || Symbol.toStringTag in value || sqlLibraryOf(value) !== undefined);
+  return !(FRAGMENT in value || Symbol.toStringTag in value);
 }
 
 /** The replacer. `value` is the result of `toJSON`, if there is one. */

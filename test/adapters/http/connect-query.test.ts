@@ -16,6 +16,7 @@ create function leave(n int default 1) returns int language plpgsql as $$ begin
   return 1 / n;
 end $$;
 create procedure job(n int) language plpgsql as 'begin perform leave(); commit; perform 1 / n; end';
+create function scratch() returns void language plpgsql as 'begin create temp table mine as select 1; end';
 create table notes (n int);
 grant all on notes to public`;
 const SETTINGS =
@@ -61,6 +62,26 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
     await cluster.primary.query(`${SCHEMA}; create role web role "${cluster.user}"`);
   });
   afterAll(() => cluster?.stop());
+
+  test("copies no setting between the sessions of a busy pooler", async () => {
+    const ownValue = "(pg_backend_pid() + 100)::text";
+    const connectQuery = `select set_config($$work_mem$$, ${ownValue}, false)`;
+    await using pooler = await startPooler(cluster, { mode: "transaction", size: 3, connectQuery });
+    const endpoints = [{ id: "main", connector: postgres(pooler.url()) }];
+    await using api = await startHttpApi(cluster, {}, { endpoints });
+    const isOwn = `select setting = ${ownValue} as own from pg_settings where name = 'work_mem'`;
+    const bodies = [
+      one("select leave()"),
+      one("begin; select leave(); end"),
+      one("call job($1)", 1),
+    ];
+    await Promise.all([...bodies, ...bodies].map(async (body) => {
+      for (let round = 0; round < 5; round++) {
+        expect(await api.request("POST /execute", body)).toMatchObject({ status: 200 });
+        expect((await api.db.query(isOwn)).rows).toEqual([{ own: true }]);
+      }
+    }));
+  });
 
   describe.each([postgres, postgresJs])("with %o", (connector) => {
     async function start(mode: "session" | "transaction", identity = "role") {
@@ -134,9 +155,21 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
       expect((await other.query("table notes")).rows).toEqual([{ n: 1 }]);
     });
 
+    test("a tenant's role holds for its transaction, and does not stay", async () => {
+      const { newApi, other } = await start("transaction");
+      await using api = await newApi();
+      const request = () => api.request("POST /transaction", all("show role"));
+      for (const memory of [98, 99]) {
+        await other.query(`set work_mem = ${memory}`);
+        const { text } = await api.db.withSession(request, { role: cluster.user });
+        expect(text).toContain(`"${cluster.user}"`);
+        expect((await other.query("show role")).rows).toEqual([{ role: "web" }]);
+      }
+    });
+
     test("a setting that cannot be set again fails no request", async () => {
       await using api = await (await start("transaction")).newApi();
-      const body = all("create temp table mine on commit drop as select 1");
+      const body = all("select scratch()");
       expect(await api.request("POST /transaction", body)).toMatchObject({ status: 200 });
     });
   });

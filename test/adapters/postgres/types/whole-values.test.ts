@@ -173,15 +173,16 @@ describe.skipIf(whyNoCluster())("values", () => {
         const places = { text: value, "text[]": [value], json: { list: [value] } };
         for (const [type, whole] of Object.entries(places)) {
           for (const store of [STORES.query, STORES.bulk]) {
-            const outcome = await store(db, type, whole).catch((error: HoldfastError) =>
-              error.sqlState
-            );
-            expect.soft(outcome, `${kind} for ${type}`).toBe("PARAMETER");
+            const outcome = await store(db, type, whole).catch((error: HoldfastError) => error);
+            expect.soft(outcome, `${kind} for ${type}`).toMatchObject({
+              executed: "no",
+              message: expect.stringMatching(/SQL of|a promise/),
+            });
           }
         }
       }
       await expect(db.sql`update t set ${sql.update({ text: FOREIGN_SQL[0]?.[1] })}`)
-        .rejects.toThrow('write it with the sql of "holdfast"');
+        .rejects.toMatchObject({ name: "ParameterError" });
       for (const value of LIKE_FOREIGN_SQL) {
         expect(await STORES.query(db, "json", value)).toBe(JSON.stringify(value));
       }
