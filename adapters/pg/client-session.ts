@@ -439,6 +439,7 @@ export class ClientSession implements HoldingClient {
       // Without a cancelled statement's error, nothing else would tell the application that it hears no notifications,
       // or that another process has its lock.
       const isCancel = this.#causedByCancel.includes(error);
+      // oxlint-disable-next-line no-console -- the application may have neither a listener nor a logger
       if (hadLocks && isCancel) console.warn(LOCKS_ENDED);
       this.#listener.lost(fatal, hadLocks && !isCancel);
     };

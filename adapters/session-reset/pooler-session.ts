@@ -107,7 +107,7 @@ export class PoolerSession {
    * Ends the transaction and resets the session in one request. If the reset fails, its block stays open, and a pooler ends
    * the session with the connection.
    */
-  async rollBack({ beginsAgain = false } = {}): Promise<StepsOutcome> {
+  async rollBack({ beginsAgain }: { beginsAgain?: boolean } = {}): Promise<StepsOutcome> {
     const { connection } = this;
     const reset = this.#mayHaveChanged ? this.reset.text : RESET_BEFORE_ROLLBACK;
     const commands = ["begin", reset, "commit"];

@@ -120,7 +120,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
       for (const [path, body, succeeds, how] of REQUESTS) {
         await using api = await newApi();
         const { status, text } = await api.request(`POST ${path}`, body, how);
-        expect(
+        expect.soft(
           [status === 200, (await api.db.query(STATE)).rows],
           JSON.stringify([body, how, text]),
         )
@@ -136,7 +136,10 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
         await other.query(`set search_path = "it's $$ \\ ü${at}", public`);
         const { rows } = await other.query(STATE);
         const { status, text } = await api.request(`POST ${path}`, body, how);
-        expect([status === 200, (await other.query(STATE)).rows], JSON.stringify([body, how, text]))
+        expect.soft(
+          [status === 200, (await other.query(STATE)).rows],
+          JSON.stringify([body, how, text]),
+        )
           .toEqual([succeeds, rows]);
       }
     });
@@ -158,9 +161,16 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
     test("a tenant's role holds for its transaction, and does not stay", async () => {
       const { newApi, other } = await start("transaction");
       await using api = await newApi();
-      const request = () => api.request("POST /transaction", all("show role"));
-      for (const memory of [98, 99]) {
-        await other.query(`set work_mem = ${memory}`);
+      const WHO = "select current_user where 1 = $1";
+      const requests = [
+        () => api.request("POST /transaction", all("show role")),
+        () => api.request("POST /query", one(WHO, 1)),
+        () => api.request("POST /query", one(WHO, 1), STREAM),
+        () => api.request("POST /query", one(WHO, 1), { as: "read" }),
+        () => api.request("POST /query", one("select 1; select current_user")),
+      ];
+      for (const [at, request] of [...requests, ...requests].entries()) {
+        await other.query(`set work_mem = ${100 + at}`);
         const { text } = await api.db.withSession(request, { role: cluster.user });
         expect(text).toContain(`"${cluster.user}"`);
         expect((await other.query("show role")).rows).toEqual([{ role: "web" }]);

@@ -84,6 +84,8 @@ export class StatementSender implements PlanningContext {
   #generation: number;
   /** The number of the last transaction in which session settings were applied. */
   #withSettings = 0;
+  /** The plan of the step that they were sent with. */
+  #settingsPlan: Plan | undefined;
 
   constructor(
     pipeline: Pipeline,
@@ -183,7 +185,7 @@ export class StatementSender implements PlanningContext {
       for (const closed of plan.closed) this.pipeline.writes.close(closed);
     }
     if (mode === "simple") this.pipeline.writes.query(text);
-    else if (settings) this.#writeSettings(step);
+    else if (settings) this.#writeSettings(step, plan);
     if (isParsed) this.#writeParse(step, plan, declared, isInTransaction);
     if (mode === "describe") return;
     if (mode === "explained") {
@@ -240,7 +242,7 @@ export class StatementSender implements PlanningContext {
    * `search_path` affect parsing. No Sync lies between them, so the server skips the step if the query fails. The query
    * is unnamed, because an SQL function could replace a named prepared statement.
    */
-  #writeSettings(step: Step): void {
+  #writeSettings(step: Step, plan: Plan): void {
     const settings = this.missingSettings(step);
     if (settings === undefined) return;
     const commands = this.status.pipelining === "split" || settings.takesNoSnapshot
@@ -252,11 +254,14 @@ export class StatementSender implements PlanningContext {
       else writes.command(text, params);
     }
     this.#withSettings = this.pipeline.transaction;
+    this.#settingsPlan = plan;
     step.commandsAhead += commands.length;
   }
 
   /** Updates the caches after ReadyForQuery. `isSkipped`: the step did not run, because an earlier step failed. */
   learn({ types: described, params, options, result }: Step, plan: Plan, isSkipped: boolean): void {
+    // The settings were skipped too, and `rollback; begin` would keep the transaction's number.
+    if (isSkipped && plan === this.#settingsPlan) this.#withSettings = 0;
     // Drop the type of the nonce parameter.
     const types = options.settings && this.isCached
       ? described?.slice(0, params.length)

@@ -84,8 +84,8 @@ test("a fragment is refused before the call to a pool object drops its mark", ()
 test("another library's SQL is refused for MySQL and for a pool object", () => {
   for (const [kind, value] of FOREIGN_SQL) {
     for (const whole of [value, [value], { value }]) {
-      expect(() => literalOf(whole, 1), kind).toThrow("Parameter 1");
-      expect(isCloneable(whole), kind).toBe(false);
+      expect.soft(() => literalOf(whole, 1), kind).toThrow("Parameter 1");
+      expect.soft(isCloneable(whole), kind).toBe(false);
     }
   }
 });
