@@ -7,6 +7,7 @@ import { ROOT } from "../../scripts/step.ts";
 const ALLOWED: Readonly<Record<string, string>> = {
   "test/adapters/postgres/connection/statements/prepared-semantics.test.ts":
     "`set session authorization` cannot be granted",
+  "test/adapters/http/connect-query.test.ts": "`set session authorization` cannot be granted",
   "test/system/chaos/ring.ts": "the replicas' own login",
   "test/adapters/command/doctor/balancer.test.ts": "stands in for Patroni, which is a superuser",
   "test/system/differential/run/servers.ts":
