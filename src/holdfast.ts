@@ -18,6 +18,7 @@ import {
   sourceOfSession,
 } from "./client/open-scope.ts";
 import { CurrentSession } from "./dispatch/current-session.ts";
+import { sessionTerms } from "./dispatch/session-terms.ts";
 import { isolate } from "./health/record-attempt.ts";
 import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
 import { addEndpoint, closeClient, removeEndpoint } from "./client/endpoints.ts";
@@ -48,7 +49,6 @@ import { readSession } from "./options/session.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { deferCall } from "./sessions/deferred-call.ts";
-import type { SessionOwner } from "./sessions/state.ts";
 import { Session } from "./session.ts";
 import type { BatchStatements, Sql } from "./options/statement.ts";
 import { outward } from "./client/host-events.ts";
@@ -93,7 +93,8 @@ export class Holdfast implements AsyncDisposable {
     this.#scoped.hasWarned = client.settings.warnings === false;
   }
 
-  #current(): Session {
+  /** @internal The session in which a call runs now. */
+  current(): Session {
     return this.#scoped.get() ?? this.#root;
   }
 
@@ -117,7 +118,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#current().query<R>(statement, params, options);
+    return this.current().query<R>(statement, params, options);
   }
 
   /** Runs one statement on the primary, whatever the read preference. */
@@ -126,7 +127,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#current().execute<R>(statement, params, options);
+    return this.current().execute<R>(statement, params, options);
   }
 
   /**
@@ -139,17 +140,12 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
-    return this.#current().stream<R>(statement, params, options);
-  }
-
-  /** @internal For nested statements, and for `lazySql`. */
-  get statementOwner(): SessionOwner {
-    return this.#current().statementOwner;
+    return this.current().stream<R>(statement, params, options);
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
-    return this.#current().transferHost;
+    return this.current().transferHost;
   }
 
   /**
@@ -157,7 +153,7 @@ export class Holdfast implements AsyncDisposable {
    * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.#current().sql<R>(strings, ...values);
+    return this.current().sql<R>(strings, ...values);
   }
 
   /**
@@ -181,12 +177,12 @@ export class Holdfast implements AsyncDisposable {
   /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
-    return this.#current().transaction(work as never, options); // the session has the same overloads
+    return this.current().transaction(work as never, options); // the session has the same overloads
   }
 
   /** Runs 1 to 1,000 statements in one transaction, and returns their results in order. All are committed, or none. */
   batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
-    return this.#current().batch(statements, options);
+    return this.current().batch(statements, options);
   }
 
   /**
@@ -204,7 +200,7 @@ export class Holdfast implements AsyncDisposable {
     first?: ReserveOptions | ((connection: ReservedConnection) => Promise<T>),
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
-    return this.#current().reserve<T>(first as never, second); // the session has the same overloads
+    return this.current().reserve<T>(first as never, second); // the session has the same overloads
   }
 
   /**
@@ -265,15 +261,7 @@ export class Holdfast implements AsyncDisposable {
 
   #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
     const { waitUntil, context, handed, ...given } = readSession(options);
-    const around = this.#scoped.get()?.defaults;
-    const inherited = given.withoutTenant === true ? undefined : around?.settings;
-    const hasOwn = "role" in given || "settings" in given;
-    const settings = hasOwn
-      ? required(this.#has, "sessionSettings").readOptions(given, inherited)
-      : inherited;
-    // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
-    const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
-    const defaults = { ...given, settings, withoutTenant, request: around?.request };
+    const defaults = sessionTerms(this.#has, given, this.#scoped.get()?.defaults);
     const source = sourceOfSession(this.#source, waitUntil, context, isBound);
     if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
       return new Session(source, this.#has, defaults, outer?.internals.bookmarks);
@@ -311,7 +299,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
-    return this.#current().tokens;
+    return this.current().tokens;
   }
 
   /** Statistics of all endpoints, from memory: no query is sent. */

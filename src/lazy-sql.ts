@@ -11,6 +11,7 @@ import { type Row, withCount } from "./model/result.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import type { Session } from "./session.ts";
 import { inSession } from "./sessions/session-context.ts";
+import type { SessionOwner } from "./sessions/state.ts";
 import { sql, type SqlTag } from "./statement/sql-tag.ts";
 import { type LazyFragment, type SqlFragment, template } from "./statement/tag/fragment.ts";
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
@@ -45,7 +46,7 @@ export interface LazySqlTag extends Pick<SqlTag, keyof SqlTag> {
  * ```
  */
 export function lazySql(db: Holdfast | Session | Transaction | ReservedConnection): LazySqlTag {
-  if ((db as Partial<Handle> | undefined)?.statementOwner === undefined) {
+  if (typeof db !== "object" || db === null || !(isClient(db) || "statementOwner" in db)) {
     throw new UsageError(
       "lazySql() takes a client, a session, a transaction or a reserved connection of holdfast: lazySql(connect(url))",
     );
@@ -62,6 +63,10 @@ function isClient(handle: Handle): handle is Holdfast {
   return "scoped" in handle;
 }
 
+function ownerOf(handle: Handle): SessionOwner {
+  return (isClient(handle) ? handle.current() : handle).statementOwner;
+}
+
 class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragment {
   /** It is the client only if the statement was made in no session. */
   readonly #handle: Handle;
@@ -69,10 +74,10 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   readonly #madeIn: object | undefined;
   #rows: Promise<RowList<T>> | undefined;
   /** Where it ran for those rows. */
-  #ranOn: Handle["statementOwner"] | undefined;
+  #ranOn: SessionOwner | undefined;
 
   constructor(text: SqlFragment, handle: Handle) {
-    const owner = handle.statementOwner;
+    const owner = ownerOf(handle);
     super(text, owner);
     this.#handle = handle;
     this.#madeIn = owner.client.currentSession?.get();
@@ -82,6 +87,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     return "LazyStatement";
   }
 
+  // oxlint-disable-next-line unicorn/no-thenable -- awaiting it is what runs it
   then<A = RowList<T>, B = never>(
     onRows?: ((rows: RowList<T>) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
@@ -115,15 +121,17 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
 
   #result(): Promise<RowList<T>> {
     if (this.#rows === undefined) return this.#rows = this.#run(this.#handle);
-    const refusal = isClient(this.#handle) ? this.#refusalOfRows() : undefined;
+    const refusal = isClient(this.#handle)
+      ? this.#refusalOfRows(this.#handle.current())
+      : undefined;
     return refusal === undefined ? this.#rows : Promise.reject(refusal);
   }
 
   /** A statement at the top of a module is shared by all requests, and its rows are those of the first. */
-  #refusalOfRows(): Error | undefined {
-    const asker = this.#handle.statementOwner;
-    if (asker.settings?.key === this.#ranOn?.settings?.key) return undefined;
-    if (asker.settings === undefined) return asker.client.settings.tenantRefusal?.(asker);
+  #refusalOfRows({ defaults, statementOwner: { client } }: Session): Error | undefined {
+    const refusal = client.settings.tenantRefusal?.(defaults);
+    const key = defaults.settings?.key;
+    if (key === undefined || key === this.#ranOn?.settings?.key) return refusal;
     return new UsageError(
       "This sql`…` has already run with another role or other settings, so its rows are not for this session. " +
         "Make a new statement for each use: const notes = () => sql`…`",
@@ -131,7 +139,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   }
 
   async #run(handle: Handle): Promise<RowList<T>> {
-    const owner = handle.statementOwner;
+    const owner = ownerOf(handle);
     this.#ranOn = owner;
     let query = () => handle.query(this);
     // A pinned connection refuses a statement by the settings of the current session (`settingsGuard`).

@@ -9,12 +9,12 @@ import type { BookmarkedCall, Bookmarks, WaitLimit } from "./dispatch/bookmarks.
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
+import type { Reservation } from "./transactions/reservation.ts";
 import type { ReserveTerms } from "./transactions/reserved-statement.ts";
 import { runAwaitingList } from "./transactions/returned-list.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
-import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";
-import type { Executed } from "./model/outcome.ts";
+import { ClosedError, UsageError } from "./errors.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
 import {
@@ -28,7 +28,6 @@ import {
 } from "./options/call.ts";
 import { BATCH_KEYS, TRANSACTION_KEYS } from "./options/generated/keys.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
-import { isDuplicate } from "./outcomes/duplicate.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { reserveTerms } from "./dispatch/reserving.ts";
 import { send, sendBatch, sendTransaction } from "./dispatch/sending.ts";
@@ -201,7 +200,7 @@ export class Session implements AsyncDisposable {
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);
     return await (call.readOnly || this.#bookmarks === undefined
       ? transaction
-      : this.#noting(transaction));
+      : this.#reads.noting(transaction));
   }
 
   /**
@@ -233,7 +232,9 @@ export class Session implements AsyncDisposable {
       idempotent: options.idempotent === true,
       onResult: options.onResult,
     });
-    return await (call.readOnly || this.#bookmarks === undefined ? batch : this.#noting(batch));
+    return await (call.readOnly || this.#bookmarks === undefined
+      ? batch
+      : this.#reads.noting(batch));
   }
 
   /**
@@ -265,13 +266,9 @@ export class Session implements AsyncDisposable {
     const ready = this.#begin(terms);
     if (ready !== undefined) await ready;
     const { reserveOne, reserveFor, ReservedConnection } = required(this.#has, "transactions");
-    return work === undefined
-      ? new ReservedConnection(await reserveOne(this.#scope(), terms()), this.#owner)
-      : await reserveFor(
-        this.#scope(),
-        terms(),
-        (held) => work(new ReservedConnection(held, this.#owner)),
-      );
+    const handleOf = (held: Reservation) => new ReservedConnection(held, this.#owner);
+    if (work === undefined) return handleOf(await reserveOne(this.#scope(), terms()));
+    return await reserveFor(this.#scope(), terms(), (held) => work(handleOf(held)));
   }
 
   #reserveTerms(options: ReserveOptions): () => ReserveTerms {
@@ -471,27 +468,7 @@ export class Session implements AsyncDisposable {
     }
     startBackgroundTasks(this.#client);
     const result = send<R>(scope, this.#has, call);
-    return this.#bookmarks === undefined ? result : this.#noting(result, call);
-  }
-
-  /**
-   * Records the write, also one that may have been committed: a read that checks whether it is there must not go to
-   * a replica without it.
-   */
-  async #noting<T>(written: Promise<T>, call?: Call): Promise<T> {
-    let executed: Executed = "yes";
-    try {
-      return await written;
-    } catch (error) {
-      executed = isHoldfastError(error) ? error.executed : "no";
-      if (executed === "no" && isDuplicate(error)) this.#reads.written(false);
-      throw error;
-    } finally {
-      const hasWritten = executed !== "no" &&
-        (!call || !call.intent && call.plan?.classification.intent === "write" ||
-          (call.intent ?? this.planOf(call.text).classification.intent) !== "read");
-      if (hasWritten) this.#reads.written(executed === "unknown");
-    }
+    return this.#bookmarks === undefined ? result : this.#reads.noting(result, call);
   }
 
   #statement<R>(

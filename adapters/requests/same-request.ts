@@ -9,7 +9,7 @@
 import type { CurrentSession } from "../../src/dispatch/current-session.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { tenantNames } from "../../src/sessions/require-tenant.ts";
+import { tenantNames } from "../../src/model/session-settings.ts";
 import type { RequestIdentity } from "../../src/sessions/session-context.ts";
 import { type Exchange, fieldsOf, usesCallbacks } from "./frameworks.ts";
 import {

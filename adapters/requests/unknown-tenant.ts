@@ -6,7 +6,7 @@
  */
 
 import { UsageError } from "../../src/errors.ts";
-import { tenantNames } from "../../src/sessions/require-tenant.ts";
+import { tenantNames } from "../../src/model/session-settings.ts";
 import type { SessionIdentity } from "../../src/sessions/session-context.ts";
 
 /** The error for a call of such a request. `withheld` names the settings that it would have as a subrequest. */
@@ -24,6 +24,6 @@ export function unknownTenantRefusal(
 
 /** Whether the settings stand for a tenant of their own, and are not merely meant to add to the withheld ones. */
 function replaces(own: readonly string[], withheld: readonly string[]): boolean {
-  if (own.includes("role")) return own.length > 1 || withheld.includes("role");
-  return withheld.every((name) => own.includes(name));
+  const hasRoleAndSetting = own.includes("role") && own.length > 1;
+  return hasRoleAndSetting || withheld.every((name) => own.includes(name));
 }

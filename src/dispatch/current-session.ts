@@ -7,7 +7,7 @@
 
 import { UsageError } from "../errors.ts";
 import type { AsyncLocal, Runtime } from "../ports/runtime.ts";
-import { tenantNames } from "../sessions/require-tenant.ts";
+import { tenantNames } from "../model/session-settings.ts";
 import type { SessionContext } from "../sessions/session-context.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Call } from "../call/prepare-operation.ts";

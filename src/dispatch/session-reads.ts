@@ -5,6 +5,11 @@
  */
 
 import type { Bookmarks } from "./bookmarks.ts";
+import type { Call } from "../call/prepare-operation.ts";
+import { isHoldfastError } from "../errors.ts";
+import type { Executed } from "../model/outcome.ts";
+import { isDuplicate } from "../outcomes/duplicate.ts";
+import { planFor } from "../statement/statement-cache.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
@@ -45,6 +50,27 @@ export class SessionReads {
   /** Records a write, or a possible one: later reads of the session have to see it. */
   written(isDoubtful: boolean): void {
     this.#bookmarks?.own.note(isDoubtful, this.usual);
+  }
+
+  /**
+   * Records the write, also one that may have been committed: a read that checks whether it is there must not go to
+   * a replica without it.
+   */
+  async noting<T>(written: Promise<T>, call?: Call): Promise<T> {
+    let executed: Executed = "yes";
+    try {
+      return await written;
+    } catch (error) {
+      executed = isHoldfastError(error) ? error.executed : "no";
+      if (executed === "no" && isDuplicate(error)) this.written(false);
+      throw error;
+    } finally {
+      const { plans, dialect } = this.#client;
+      const hasWritten = executed !== "no" &&
+        (!call || !call.intent && call.plan?.classification.intent === "write" ||
+          (call.intent ?? planFor(plans, call.text, dialect).classification.intent) !== "read");
+      if (hasWritten) this.written(executed === "unknown");
+    }
   }
 
   /** The terms of a call with this read preference, or without one. */

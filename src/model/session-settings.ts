@@ -37,6 +37,16 @@ export function isWithinLimits({ entries, key }: SessionSettings): boolean {
   return entries.length <= MAX_SETTINGS && key.length <= MAX_SETTINGS_LENGTH;
 }
 
+/** An application's own settings have a dot. Of PostgreSQL's, only these decide whose rows a statement sees. */
+const OF_A_TENANT = /\.|^(?:role|session_authorization|search_path)$/;
+
+/** The names of the session's settings that may stand for a tenant, unlike a timeout or `application_name`. */
+export function tenantNames(
+  { settings }: { readonly settings?: SessionSettings | undefined },
+): string[] {
+  return (settings?.entries ?? []).map(([name]) => name).filter((name) => OF_A_TENANT.test(name));
+}
+
 /** The message for a statement whose settings differ from those of the open transaction. */
 export const OTHER_SETTINGS: string =
   "A transaction or a reserved connection keeps the role and settings of its session, and this " +

@@ -7,14 +7,6 @@
 import { UsageError } from "../errors.ts";
 import type { SessionIdentity } from "./session-context.ts";
 
-/** An application's own settings have a dot. Of PostgreSQL's, only these decide whose rows a statement sees. */
-const OF_A_TENANT = /\.|^(?:role|session_authorization|search_path)$/;
-
-/** The names of the session's settings that may stand for a tenant, unlike a timeout or `application_name`. */
-export function tenantNames({ settings }: SessionIdentity): string[] {
-  return (settings?.entries ?? []).map(([name]) => name).filter((name) => OF_A_TENANT.test(name));
-}
-
 /** The error for a call of a request whose tenant is unknown. */
 export function requestRefusal(session: SessionIdentity): Error | undefined {
   return session.request?.tenantRefusal?.(session);

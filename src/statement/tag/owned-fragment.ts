@@ -6,6 +6,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { tenantNames } from "../../model/session-settings.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord, type Token } from "../span.ts";
@@ -58,8 +59,7 @@ function hasSettingsOf(owner: StatementOwner, sender: StatementOwner): boolean {
 
 /** Whether it would get the rights of the login, which nobody has asked for. */
 function losesTenant(owner: StatementOwner, sender: StatementOwner): boolean {
-  return owner.settings !== undefined && sender.settings === undefined &&
-    sender.withoutTenant !== true;
+  return tenantNames(owner).length > 0 && tenantNames(sender).length === 0 && !sender.withoutTenant;
 }
 
 /** Whether it begins a statement, or contains one. */

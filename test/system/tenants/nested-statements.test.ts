@@ -92,6 +92,7 @@ describe.skipIf(missing)("the session of a statement", () => {
         return (await on.sql`${tagOf(maker)``} select tenant from doc ${clause}`).rows;
       };
       const found = [{ tenant: "t2" }];
+      expect(await find(db, db.session({ settings: { work_mem: "8MB" } }))).toEqual(found);
       expect(await find(db, other)).toEqual(found);
       expect(await db.transaction((tx) => find(db, tx))).toEqual(found);
       expect(await find(db.session(as("t2")), ann)).toEqual(found);

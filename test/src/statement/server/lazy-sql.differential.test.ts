@@ -158,7 +158,7 @@ function hasUndefined(value: unknown): boolean {
   return value instanceof Promise ? hasUndefined(Reflect.get(value, "args")) : value === undefined;
 }
 
-async function inTurn(statements: Statement[]): Promise<unknown[][]> {
+async function inTurn<Rows>(statements: Promise<Rows>[]): Promise<Rows[]> {
   const results = [];
   for (const statement of statements) results.push(await statement);
   return results;

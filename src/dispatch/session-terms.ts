@@ -1,0 +1,25 @@
+/**
+ * What a new session inherits from the current one.
+ *
+ * @module
+ */
+
+import type { SessionTerms } from "../options/call.ts";
+import type { ReadSession } from "../options/session.ts";
+import { type Capabilities, required } from "./capabilities.ts";
+
+/** The `given` options, with the role, the settings and the request of the session `around` the new one. */
+export function sessionTerms(
+  has: Capabilities,
+  given: ReadSession,
+  around: SessionTerms | undefined,
+): SessionTerms {
+  const inherited = given.withoutTenant === true ? undefined : around?.settings;
+  const hasOwn = "role" in given || "settings" in given;
+  const settings = hasOwn
+    ? required(has, "sessionSettings").readOptions(given, inherited)
+    : inherited;
+  // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
+  const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
+  return { ...given, settings, withoutTenant, request: around?.request };
+}
