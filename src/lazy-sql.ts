@@ -17,8 +17,8 @@ import { type LazyFragment, type SqlFragment, template } from "./statement/tag/f
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
 import type { Transaction } from "./transaction.ts";
 
-/** The rows of a statement of `lazySql`. `T` is the type of a row, or that of the list, as in postgres.js. */
-export type RowList<T = Row> = ([T] extends [readonly unknown[]] ? T : T[]) & {
+/** The rows of a statement of `lazySql`. `T` is the type of the list, as in postgres.js. */
+export type RowList<T = Row[]> = T & {
   /** The number of rows that the statement changed, or else returned. It is not enumerable. */
   readonly count: number;
 };
@@ -27,12 +27,17 @@ export type RowList<T = Row> = ([T] extends [readonly unknown[]] ? T : T[]) & {
  * A statement of `lazySql`. It runs at the first `await`, `then`, `catch` or `finally`, and keeps its result. In another
  * statement or a batch it is a fragment, before and after that.
  */
-export interface LazyStatement<T = Row> extends Promise<RowList<T>>, SqlFragment {}
+export interface LazyStatement<T = Row[]> extends Promise<RowList<T>>, SqlFragment {}
 
 /** The tag that `lazySql` returns, with the helper functions of `sql`. */
 export interface LazySqlTag extends Pick<SqlTag, keyof SqlTag> {
   /** Makes a statement. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */
-  <T = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): LazyStatement<T>;
+  <T extends readonly (object | undefined)[] = Row[]>(
+    strings: TemplateStringsArray,
+    ...values: readonly unknown[]
+  ): LazyStatement<T>;
+  /** The same with the type of a row, as `db.sql` takes it. */
+  <R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): LazyStatement<R[]>;
 }
 
 /**
@@ -110,7 +115,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     throw new UsageError("An sql`…` of lazySql() is no data. Is an await missing?");
   }
 
-  /** In a list that a transaction's function returns, it is a part of that transaction, in each of its attempts. */
+  /** Returned by a transaction's function, it is a part of that transaction, in each of its attempts. */
   startIn(tx: Transaction): Promise<RowList<T>> {
     const { connection } = tx.statementOwner;
     const hasRunAloneOrHere = this.#ranOn !== undefined &&

@@ -7,6 +7,7 @@
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Result } from "../model/result.ts";
+import { foreignSqlOf } from "../model/values/parameter-rule.ts";
 import {
   isSqlFragment,
   nested,
@@ -49,9 +50,7 @@ function readFragment(
     });
   }
   if (!isSqlFragment(statement)) {
-    const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
-    const advice = isOfPg ? '. If a tool expects pg, use new Pool(db) from "holdfast/pg"' : "";
-    const allowed = `a string or an sql fragment${advice}`;
+    const allowed = `a string or an sql fragment${adviceFor(statement)}`;
     throw new OptionError([{ path: "statement", value: show(statement), allowed }]);
   }
   if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
@@ -59,6 +58,12 @@ function readFragment(
   }
   const { text, params: own } = render(statement, sender.client.dialect, sender);
   return { text, params: own, fragment: statement };
+}
+
+function adviceFor(statement: unknown): string {
+  if (foreignSqlOf(statement) !== undefined) return ' of "holdfast", not of another library';
+  const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
+  return isOfPg ? '. If a tool expects pg, use new Pool(db) from "holdfast/pg"' : "";
 }
 
 /** Reports the type of an invalid value, never the value itself: parameters are data. */

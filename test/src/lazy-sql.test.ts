@@ -40,6 +40,10 @@ test("the type argument is that of a row, or of the list", async () => {
   expectTypeOf(sql<User>`select 1`).toExtend<Promise<User[] & { count: number }>>();
   expectTypeOf(sql<User[]>`select 1`).toExtend<Promise<User[] & { count: number }>>();
   expectTypeOf(sql<[User]>`select 1`).toExtend<Promise<[User]>>();
+  const users = (): Promise<User[]> => sql`select 1`;
+  const all: User[] = await sql`select 1`;
+  const [one]: [User?] = await sql`select 1`;
+  expect([await users(), one]).toEqual([all, all[0]]);
   const [first] = await sql`select 1`;
   expectTypeOf(first).toEqualTypeOf<Record<string, unknown> | undefined>();
 });

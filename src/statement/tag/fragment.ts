@@ -68,8 +68,8 @@ export interface LazyFragment extends SqlFragment {
 }
 
 /** Whether a value is a statement of `lazySql`, also of another copy of the package. */
-export function isLazy(value: object): value is LazyFragment {
-  return FRAGMENT in value && "startIn" in value;
+export function isLazy(value: unknown): value is LazyFragment {
+  return isSqlFragment(value) && "startIn" in value;
 }
 
 /** A list of statements stands for their texts one after the other, as in postgres.js. */

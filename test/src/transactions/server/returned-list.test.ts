@@ -4,7 +4,7 @@ import { sql as drizzleSql } from "drizzle-orm";
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { drizzle } from "../../../../adapters/drizzle/mod.ts";
 import { connect } from "../../../../adapters/postgres/mod.ts";
-import { type Holdfast, lazySql, type Transaction } from "../../../../mod.ts";
+import { type Holdfast, lazySql, sql as fragment, type Transaction } from "../../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 
 describe.skipIf(whyNoCluster())(`a returned list ${whyNoCluster() ?? ""}`, () => {
@@ -65,6 +65,24 @@ describe.skipIf(whyNoCluster())(`a returned list ${whyNoCluster() ?? ""}`, () =>
     data.push(data);
     expect(await db.transaction(async () => data)).toBe(data);
     expect(await stored()).toEqual([]);
+  });
+
+  test("a statement that awaiting would not run rolls the others back", async () => {
+    const text = "insert into t values (2)";
+    for (const unsent of [fragment.raw(text), drizzleSql.raw(text), { text, params: [] }]) {
+      await expect(db.transaction((tx) => [tx.sql`insert into t values (1)`, unsent]))
+        .rejects.toMatchObject({ code: "USAGE", executed: "no" });
+      expect(await db.transaction(async () => [unsent])).toEqual([unsent]);
+    }
+    await expect(db.batch([drizzleSql.raw(text) as never])).rejects.toThrow("another library");
+    expect(await stored()).toEqual([]);
+  });
+
+  test("a single lazy statement of the client belongs to the transaction too", async () => {
+    const add = () => lazySql(db)`insert into t values (1)`;
+    await expect(db.transaction(add, { readOnly: true })).rejects.toMatchObject({
+      sqlState: "25006",
+    });
   });
 
   test("a refused statement whose error is caught does not prevent the commit", async () => {
