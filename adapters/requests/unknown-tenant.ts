@@ -24,6 +24,7 @@ export function unknownTenantRefusal(
 
 /** Whether the settings stand for a tenant of their own, and are not merely meant to add to the withheld ones. */
 function replaces(own: readonly string[], withheld: readonly string[]): boolean {
-  const hasRoleAndSetting = own.includes("role") && own.length > 1;
-  return hasRoleAndSetting || withheld.every((name) => own.includes(name));
+  // A role in place of the withheld one is a choice of its own, as that of a public route.
+  if (own.includes("role")) return own.length > 1 || withheld.includes("role");
+  return withheld.every((name) => own.includes(name));
 }
