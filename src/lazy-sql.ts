@@ -117,10 +117,12 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
 
   /** Returned by a transaction's function, it is a part of that transaction, in each of its attempts. */
   startIn(tx: Transaction): Promise<RowList<T>> {
-    const { connection } = tx.statementOwner;
-    const hasRunAloneOrHere = this.#ranOn !== undefined &&
-      (this.#ranOn.connection === undefined || this.#ranOn.connection === connection);
-    if (hasRunAloneOrHere) return this.#result();
+    if (this.#rows !== undefined) {
+      const connection = this.#ranOn?.connection;
+      if (connection === tx.statementOwner.connection) return this.#rows;
+      const hasRunAlone = connection === undefined;
+      if (hasRunAlone) return this.#result();
+    }
     return this.#rows = this.#run(tx);
   }
 

@@ -112,10 +112,10 @@ export class Transaction {
    * concurrently run one after the other. Inside `work`, use the `tx` that `work` receives.
    */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
-    const { client } = this.#open;
+    const { client, connection } = this.#open;
     if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
     return this.#open.savepoint(
-      (scope) => runAwaitingList(work, new Transaction(this.#open, this.#owner, scope)),
+      (scope) => runAwaitingList(work, new Transaction(this.#open, this.#owner, scope), connection),
       this.#savepoint,
     );
   }

@@ -6,12 +6,18 @@
  * @module
  */
 
+import { wait } from "../async/wait.ts";
 import { UsageError } from "../errors.ts";
 import { foreignSqlOf, hasMethod } from "../model/values/parameter-rule.ts";
+import { warn } from "../observability/warnings.ts";
 import { isLazy, isSqlFragment } from "../statement/tag/fragment.ts";
+import type { TransactionConnection } from "./transaction-connection.ts";
 
 /** How deep lists inside the list are searched. Data may be circular (our choice). */
 const MAX_DEPTH = 4;
+/** How long an async function's list is awaited while no statement runs: at most that share of the timeout (our choices). */
+const MAX_IDLE_MS = 1_000;
+const MAX_IDLE_RATIO = 0.25;
 
 /**
  * Runs `work`, and awaits the statements of a list that it returns. A list that is returned at once resolves to their
@@ -20,15 +26,20 @@ const MAX_DEPTH = 4;
 export async function runAwaitingList<Transaction, T>(
   work: (tx: Transaction) => T | Promise<T>,
   tx: Transaction,
+  connection: TransactionConnection,
 ): Promise<T> {
   const returned = work(tx);
   if (Array.isArray(returned)) {
-    await allSucceed(startAll(returned, tx));
+    await allSucceed(startAll(returned, tx), (ended) => ended);
     if (returned.some(isUnsent)) throw new UsageError(UNSENT);
-    return await Promise.all(returned) as T;
+    return await Promise.all(
+      returned.map((one: unknown) => isLazy(one) ? one.startIn(tx) : one),
+    ) as T;
   }
   const value = await (isLazy(returned) ? returned.startIn(tx) as Promise<T> : returned);
-  if (Array.isArray(value)) await allSucceed(startAll(value, tx));
+  if (Array.isArray(value)) {
+    await allSucceed(startAll(value, tx), (ended) => unlessIdle(ended, connection));
+  }
   return value;
 }
 
@@ -42,19 +53,44 @@ function startAll(
   for (const one of list) {
     if (one instanceof Promise) started.push(one);
     else if (isLazy(one)) started.push(one.startIn(tx));
-    else if (Array.isArray(one) && depth < MAX_DEPTH) startAll(one, tx, started, depth + 1);
+    else if (Array.isArray(one) && depth < MAX_DEPTH) void startAll(one, tx, started, depth + 1);
   }
   return started;
 }
 
-/** Rejects with the first error, once all have ended: a statement after the rollback to a savepoint would be committed. */
-async function allSucceed(started: readonly Promise<unknown>[]): Promise<void> {
-  try {
-    await Promise.all(started);
-  } catch (error) {
-    await Promise.allSettled(started);
-    throw error;
+/** Rejects with the first error, but only after the wait: a statement after the rollback to a savepoint would be committed. */
+async function allSucceed(
+  started: readonly Promise<unknown>[],
+  waitFor: (ended: Promise<unknown>) => Promise<unknown>,
+): Promise<void> {
+  if (started.length === 0) return;
+  const errors: unknown[] = [];
+  await waitFor(Promise.all(started.map((one) => one.catch((error) => errors.push(error)))));
+  if (errors.length > 0) throw errors[0];
+}
+
+/**
+ * Waits until the list has `ended`, or the transaction is idle. An async function also returns a promise in a list so as
+ * not to await it, and that promise may wait for the commit, as another connection's query of a locked row does.
+ */
+async function unlessIdle(
+  ended: Promise<unknown>,
+  connection: TransactionConnection,
+): Promise<void> {
+  const { scope, terms } = connection;
+  const limitMs = Math.min(MAX_IDLE_MS, terms.timeoutMs * MAX_IDLE_RATIO);
+  let turn: Promise<unknown> | undefined;
+  while (turn !== connection.lastTurn) {
+    turn = connection.lastTurn;
+    await turn;
+    // After an abort or a close, the transaction is given up.
+    if (await wait(scope, terms.signal, limitMs, ended) !== "late") return;
   }
+  warn(
+    scope.client,
+    `a transaction ends without a promise in the list that its function returned: no statement ran for ${limitMs} ms. ` +
+      "Return Promise.all(list) to wait for it, or return it in an object if it is to outlast the transaction",
+  );
 }
 
 /** Whether it is meant as a statement, but awaiting it runs nothing. */

@@ -138,6 +138,12 @@ describe.skipIf(missing)("the session of a statement", () => {
     expect(await db.withSession(() => shared, as("t1"))).toBe(rows);
   });
 
+  test("a lazy statement of the client has the tenant of the transaction that returns it", async () => {
+    await using db = place.open("direct", { requireTenant: "app.tenant" });
+    const results = await db.session(as("t1")).transaction(() => [lazySql(db)`${who}`]);
+    expect(results).toEqual([member("t1")]);
+  });
+
   test("a transaction refuses a lazy statement that was made in another tenant's session", async () => {
     await using db = place.open("direct");
     const ann = db.session(as("t1")), bob = lazySql(db.session(as("t2")));

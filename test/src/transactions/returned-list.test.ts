@@ -1,0 +1,52 @@
+/** How long the list of an async function delays the commit. */
+
+import { expect, test } from "vitest";
+import { next, soloStage, sqlError } from "../../support/stage/mod.ts";
+
+const INSERT = "insert into t values (1)";
+
+test.each([[60_000, 1_000], [400, 100]])(
+  "with a timeout of %i ms, a promise that waits for the commit delays it by %i ms",
+  async (timeoutMs, delayMs) => {
+    const { db, clock } = soloStage();
+    const list = [new Promise(() => {})];
+    let returnedAt = 0;
+    const committed = db.transaction(async (tx) => {
+      await tx.query(INSERT);
+      returnedAt = clock.now();
+      return list;
+    }, { timeoutMs });
+    expect(await clock.runUntil(committed)).toBe(list);
+    expect(clock.now() - returnedAt).toBeCloseTo(delayMs, -2);
+  },
+);
+
+test("a list is awaited for as long as its statements go on", async () => {
+  const { db, clock, a } = soloStage();
+  const outcome = db.transaction(async (tx) =>
+    [1, 2, 3, 4].map(async (n) => {
+      await new Promise<void>((resolve) => clock.after(n * 900, resolve));
+      if (n === 4) next(a, sqlError("23505"));
+      await tx.query(INSERT);
+    })
+  );
+  await expect(clock.runUntil(outcome)).rejects.toMatchObject({ sqlState: "23505" });
+});
+
+test("a failure rolls back, also beside a promise that never settles", async () => {
+  const { db, clock } = soloStage();
+  const outcome = db.transaction(async (
+    tx,
+  ) => [new Promise(() => {}), tx.sql`select ${undefined}`]);
+  await expect(clock.runUntil(outcome)).rejects.toMatchObject({ code: "PARAMETER" });
+});
+
+test("an abort during the wait commits nothing", async () => {
+  const { db, clock } = soloStage();
+  const controller = new AbortController();
+  clock.after(500, () => controller.abort());
+  const outcome = db.transaction(async (tx) => [tx.query(INSERT), new Promise(() => {})], {
+    signal: controller.signal,
+  });
+  await expect(clock.runUntil(outcome)).rejects.toMatchObject({ code: "ABORTED", executed: "no" });
+});
