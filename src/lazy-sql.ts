@@ -117,31 +117,28 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
 
   /** Returned by a transaction's function, it is a part of that transaction, in each of its attempts. */
   startIn(tx: Transaction): Promise<RowList<T>> {
-    if (this.#rows !== undefined) {
-      const connection = this.#ranOn?.connection;
-      if (connection === tx.statementOwner.connection) return this.#rows;
-      const hasRunAlone = connection === undefined;
-      if (hasRunAlone) return this.#result();
-    }
-    return this.#rows = this.#run(tx);
+    const owner = tx.statementOwner, connection = this.#ranOn?.connection;
+    const hasRunInAnother = connection !== undefined && connection !== owner.connection;
+    if (this.#rows === undefined || hasRunInAnother) return this.#rows = this.#run(tx);
+    return this.#keptFor(owner, this.#rows);
   }
 
   #result(): Promise<RowList<T>> {
     if (this.#rows === undefined) return this.#rows = this.#run(this.#handle);
-    const refusal = isClient(this.#handle)
-      ? this.#refusalOfRows(this.#handle.current())
-      : undefined;
-    return refusal === undefined ? this.#rows : Promise.reject(refusal);
+    if (!isClient(this.#handle)) return this.#rows;
+    const { defaults, statementOwner: owner } = this.#handle.current();
+    const refusal = owner.client.settings.tenantRefusal?.(defaults);
+    return refusal === undefined ? this.#keptFor(owner, this.#rows) : Promise.reject(refusal);
   }
 
-  /** A statement at the top of a module is shared by all requests, and its rows are those of the first. */
-  #refusalOfRows({ defaults, statementOwner: { client } }: Session): Error | undefined {
-    const refusal = client.settings.tenantRefusal?.(defaults);
-    const key = defaults.settings?.key;
-    if (key === undefined || key === this.#ranOn?.settings?.key) return refusal;
-    return new UsageError(
-      "This sql`…` has already run with another role or other settings, so its rows are not for this session. " +
-        "Make a new statement for each use: const notes = () => sql`…`",
+  /** A statement at the top of a module is shared by all requests, and its `rows` are those of the first. */
+  #keptFor({ settings }: SessionOwner, rows: Promise<RowList<T>>): Promise<RowList<T>> {
+    if (settings === undefined || settings.key === this.#ranOn?.settings?.key) return rows;
+    return Promise.reject(
+      new UsageError(
+        "This sql`…` has already run with another role or other settings, so its rows are not for this session. " +
+          "Make a new statement for each use: const notes = () => sql`…`",
+      ),
     );
   }
 

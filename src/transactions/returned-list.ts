@@ -9,7 +9,6 @@
 import { wait } from "../async/wait.ts";
 import { UsageError } from "../errors.ts";
 import { foreignSqlOf, hasMethod } from "../model/values/parameter-rule.ts";
-import { warn } from "../observability/warnings.ts";
 import { isLazy, isSqlFragment } from "../statement/tag/fragment.ts";
 import type { TransactionConnection } from "./transaction-connection.ts";
 
@@ -22,6 +21,8 @@ const MAX_IDLE_RATIO = 0.25;
 /**
  * Runs `work`, and awaits the statements of a list that it returns. A list that is returned at once resolves to their
  * results. That of an async function stays as it is, as its type says.
+ *
+ * It must stay async, so that the statements of a `work` that throws at once start before its savepoint ends.
  */
 export async function runAwaitingList<Transaction, T>(
   work: (tx: Transaction) => T | Promise<T>,
@@ -86,9 +87,10 @@ async function unlessIdle(
     // After an abort or a close, the transaction is given up.
     if (await wait(scope, terms.signal, limitMs, ended) !== "late") return;
   }
-  warn(
-    scope.client,
-    `a transaction ends without a promise in the list that its function returned: no statement ran for ${limitMs} ms. ` +
+  if (scope.client.settings.warnings === false) return;
+  // Also beside a logger: no event tells of this, and the promise's later error is no unhandled rejection any more.
+  scope.client.runtime.warn?.(
+    `holdfast: a transaction ends without a promise in the list that its function returned: no statement ran for ${limitMs} ms. ` +
       "Return Promise.all(list) to wait for it, or return it in an object if it is to outlast the transaction",
   );
 }

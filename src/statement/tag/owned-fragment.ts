@@ -7,7 +7,6 @@
 
 import { UsageError } from "../../errors.ts";
 import { tenantNames } from "../../model/session-settings.ts";
-import type { Dialect } from "../../model/statement.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord, type Token } from "../span.ts";
 import {
@@ -28,27 +27,30 @@ export class OwnedFragment extends Fragment {
   }
 
   /** Throws a `UsageError` if it may not be a part of the statement that is being rendered. */
-  rewrite(context: RenderContext): undefined {
-    const { sender } = context;
+  rewrite({ sender, textBefore }: RenderContext): undefined {
     if (sender === undefined) return;
-    const difference = differenceOf(this.#owner, sender);
+    const difference = this.differenceFrom(sender);
     if (difference === undefined) return;
     // A condition or a list of columns cannot run alone, so it was meant for the statement around it.
-    if (!losesTenant(this.#owner, sender) && !isStatement(this, context)) return;
+    if (
+      !losesTenant(this.#owner, sender) && !isStatement(uncheckedTokens(this, sender), textBefore)
+    ) return;
     throw new UsageError(
       `This statement or batch contains an sql\`…\` that was made ${difference}. Nothing was sent: ` +
         'run it where it was made, or make it with the tag of import { sql } from "holdfast"',
     );
   }
-}
 
-function differenceOf(owner: StatementOwner, sender: StatementOwner): string | undefined {
-  if (owner.client !== sender.client) return "on another client";
-  if (!hasSettingsOf(owner, sender)) return "in a session with another role or other settings";
-  if (owner.connection !== undefined && owner.connection !== sender.connection) {
-    return "on a transaction or a reserved connection, and would run outside it";
+  /** Where it was made, if it would lose something in a statement of `sender`. */
+  differenceFrom(sender: StatementOwner): string | undefined {
+    const owner = this.#owner;
+    if (owner.client !== sender.client) return "on another client";
+    if (!hasSettingsOf(owner, sender)) return "in a session with another role or other settings";
+    if (owner.connection !== undefined && owner.connection !== sender.connection) {
+      return "on a transaction or a reserved connection, and would run outside it";
+    }
+    return undefined;
   }
-  return undefined;
 }
 
 function hasSettingsOf(owner: StatementOwner, sender: StatementOwner): boolean {
@@ -63,20 +65,22 @@ function losesTenant(owner: StatementOwner, sender: StatementOwner): boolean {
 }
 
 /** Whether it begins a statement, or contains one. */
-function isStatement(whole: SqlFragment, { dialect, textBefore }: RenderContext): boolean {
-  const tokens = ownTokens(whole, dialect);
+function isStatement(tokens: readonly Token[], textBefore: string): boolean {
   const before = textBefore.trimEnd();
   if (before === "" || before.endsWith(";")) return tokens.length > 0;
   return tokens.some((token, at) => isVerb(token, tokens[at - 1]));
 }
 
-/** Leaves out the nested fragments that have an owner: each is checked by itself. */
-function ownTokens(whole: SqlFragment, dialect: Dialect): readonly Token[] {
+/** Leaves out the nested fragments that differ from `sender` themselves, so that each text is read once. */
+function uncheckedTokens(whole: SqlFragment, sender: StatementOwner): readonly Token[] {
+  const { dialect } = sender.client;
   const fragments = new Set([whole]);
   for (const { values } of fragments) {
     for (const value of values) {
       const isText = isSqlFragment(value) && value.kind === "text";
-      if (isText && !(value instanceof OwnedFragment)) fragments.add(value);
+      const hasOwnCheck = value instanceof OwnedFragment &&
+        value.differenceFrom(sender) !== undefined;
+      if (isText && !hasOwnCheck) fragments.add(value);
     }
   }
   return [...fragments].flatMap(({ parts }) => tokenize(parts.join(" "), dialect).tokens);

@@ -1,6 +1,9 @@
 /** How long the list of an async function delays the commit. */
 
 import { expect, test } from "vitest";
+import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
+import { virtualRuntime } from "../../support/virtual.ts";
 import { next, soloStage, sqlError } from "../../support/stage/mod.ts";
 
 const INSERT = "insert into t values (1)";
@@ -20,6 +23,17 @@ test.each([[60_000, 1_000], [400, 100]])(
     expect(clock.now() - returnedAt).toBeCloseTo(delayMs, -2);
   },
 );
+
+test("a promise that is left behind gets a warning, also beside an observer", async () => {
+  const lines: string[] = [];
+  const runtime = { ...virtualRuntime(), warn: (line: string) => void lines.push(line) };
+  const endpoints = [{ id: "a", role: "primary", connector: scripted() }] as const;
+  const db = createHoldfastOn(runtime, { endpoints, observer: () => {} });
+  void await runtime.clock.runUntil(db.transaction(async (tx) => [tx.query(INSERT)]));
+  expect(lines).toEqual([]);
+  void await runtime.clock.runUntil(db.transaction(async () => [new Promise(() => {})]));
+  expect(lines).toEqual([expect.stringContaining("Promise.all(list)")]);
+});
 
 test("a list is awaited for as long as its statements go on", async () => {
   const { db, clock, a } = soloStage();

@@ -83,6 +83,16 @@ describe.skipIf(missing)("the session of a statement", () => {
       expect(await place.cluster.primary.query("table entry")).toEqual([]);
     });
 
+    test("is not lost where it only wraps a statement of the client", async () => {
+      await using db = place.open("direct");
+      await using other = place.open("direct");
+      const send = (maker: Handle) =>
+        db.session({ withoutTenant: true }).batch([tagOf(maker)`${tagOf(db)`${who}`}`]);
+      await expect(send(db.session(as("t1")))).rejects.toMatchObject(REFUSED);
+      await expect(send(other)).rejects.toMatchObject(REFUSED);
+      await expect(db.transaction(send)).rejects.toMatchObject(REFUSED);
+    });
+
     test("a mere clause fits anywhere, except a tenant's in a statement of the login", async () => {
       await using db = place.open("direct");
       await using other = place.open("direct");
@@ -136,6 +146,14 @@ describe.skipIf(missing)("the session of a statement", () => {
     await expect(db.withSession(() => shared, as("t2"))).rejects.toMatchObject(REFUSED);
     await expect(shared).rejects.toMatchObject(REFUSED);
     expect(await db.withSession(() => shared, as("t1"))).toBe(rows);
+  });
+
+  test("a transaction does not return the rows that a lazy statement has read for another tenant", async () => {
+    await using db = place.open("direct");
+    const shared = lazySql(db)`${who}`;
+    const rows = await db.withSession(() => shared, as("t1"));
+    await expect(db.session(as("t2")).transaction(() => [shared])).rejects.toMatchObject(REFUSED);
+    expect(await db.session(as("t1")).transaction(() => shared)).toBe(rows);
   });
 
   test("a lazy statement of the client has the tenant of the transaction that returns it", async () => {
