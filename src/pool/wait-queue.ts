@@ -46,8 +46,13 @@ export interface Queued {
 export class WaitQueue<T extends Queued> extends Queue<T> {
   readonly #pool: { readonly most: number };
   readonly #deferred = new Queue<T>();
-  /** The texts that ran into their timeout without much waiting, as behind a lock, and were not answered since. */
+  /** The texts that ran into their timeout, as behind a lock, and were not answered since. */
   readonly #blocked = new Set<object | undefined>();
+  /**
+   * While texts are blocked, any other may need the same lock. So only one late caller of each text starts, until that is
+   * answered. The others would be cut off with it.
+   */
+  readonly #trials = new Map<object | undefined, "running" | "answered">();
   /** The mean time for which the last callers held their connection. */
   #heldMs = 0;
   /** The calls that the wait has cost their timeout, less a twentieth of those that finished since. */
@@ -110,7 +115,9 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     if (this.size === 0) return undefined;
     // Applications choose a pool of one connection to have their statements run in order.
     if (this.#missedMs + this.#blocked.size > 0 && this.#pool.most > 1) this.#reorder();
-    return this.take();
+    const waiter = this.take();
+    if (this.#blocked.size > 0 && waiter?.operation) this.#beginTrial(waiter.operation);
+    return waiter;
   }
 
   /** Whether the next caller has waited for twice the target delay. */
@@ -134,6 +141,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
       if (leftMs >= 2 * this.#takesMs(operation)) return false;
       if (!this.#hasRefused) this.#missed(timeoutMs, timeoutMs, now);
       this.#hasRefused = true;
+      if (this.#mayBeBlocked(plan?.cost)) this.#trials.delete(plan?.cost);
     }
     // Reservations, streams and checkouts of `pg` have a new timeout for each step.
     return !!plan?.text && transfer === undefined;
@@ -141,8 +149,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   /** A caller has returned the connection that it got at `heldAt`. */
   finished({ operation }: Queued, heldAt: number, now: number): void {
-    const wasBlocked = this.#blocked.size > 0 && this.#blocked.delete(operation?.plan?.cost);
-    if (wasBlocked && this.#missedMs === 0) this.#reset();
+    if (this.#blocked.size > 0) this.#answered(operation?.plan?.cost);
     this.#hasRefused = false;
     this.#heldMs += (now - heldAt - this.#heldMs) / this.#pool.most;
     this.#misses = Math.max(0, this.#misses - TARGET_RATIO);
@@ -158,11 +165,40 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     if (operation === undefined) return;
     const waitedMs = heldAt - waitsSince;
     const hasWaited = waitedMs > now - heldAt;
-    const isBlocked = now >= operation.deadlineAt && (!hasWaited || this.#blocked.size > 0);
-    if (isBlocked && this.#blocked.size < MAX_BLOCKED) this.#blocked.add(operation.plan?.cost);
+    const wasBlocked = this.#blocked.has(operation.plan?.cost);
+    if (now >= operation.deadlineAt) this.#timedOut(operation.plan?.cost, hasWaited);
     if (!hasWaited) return;
     this.#wasCutOff ||= now >= operation.deadlineAt;
-    this.#missed(operation.timeoutMs, waitedMs, now);
+    // More time would not have helped a blocked text.
+    if (!wasBlocked) this.#missed(operation.timeoutMs, waitedMs, now);
+  }
+
+  /** After a long wait a timeout shows a lock only if others are blocked, and the text has not been answered meanwhile. */
+  #timedOut(text: object | undefined, hasWaited: boolean): void {
+    if (this.#blocked.size === 0) this.#trials.clear();
+    const mayShareLock = this.#blocked.size > 0 && this.#trials.get(text) !== "answered";
+    this.#trials.delete(text);
+    if ((!hasWaited || mayShareLock) && this.#blocked.size < MAX_BLOCKED) this.#blocked.add(text);
+  }
+
+  #beginTrial({ plan }: QueuedOperation): void {
+    if (this.#trials.size >= MAX_BLOCKED || this.#trials.has(plan?.cost)) return;
+    this.#trials.set(plan?.cost, "running");
+  }
+
+  /** An answer says nothing about other texts, which may still wait for their lock. */
+  #answered(text: object | undefined): void {
+    const wasInDoubt = this.#mayBeBlocked(text);
+    const wasBlocked = this.#blocked.delete(text);
+    if (this.#trials.has(text)) this.#trials.set(text, "answered");
+    if (!wasInDoubt || this.#missedMs > 0) return;
+    this.#restoreOrder();
+    if (wasBlocked) this.#resetMeasurements();
+  }
+
+  #mayBeBlocked(text: object | undefined): boolean {
+    return this.#blocked.has(text) ||
+      (this.#blocked.size > 0 && this.#trials.get(text) === "running");
   }
 
   /** The time of a statement's text. For transactions and new texts, that of all calls. */
@@ -192,7 +228,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
   #targetMs({ operation }: Queued): number {
     if (operation === undefined) return Infinity;
     const { timeoutMs, plan } = operation;
-    const isBlocked = this.#blocked.has(plan?.cost);
+    const isBlocked = this.#mayBeBlocked(plan?.cost);
     // Nothing is gained by deferring a statement that is far quicker than those which fill the pool.
     const isQuick = !isBlocked && this.#takesMs(operation) < TARGET_RATIO * this.#heldMs;
     if (!isQuick && timeoutMs <= MARGIN_FACTOR * this.#missedMs) {
@@ -210,14 +246,21 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
   }
 
   /** Returns to the order of arrival. */
+  #restoreOrder(): void {
+    for (const waiter of this.clear()) super.add(waiter);
+  }
+
   #reset(): void {
-    if (this.#deferred.size > 0) { for (const waiter of this.clear()) super.add(waiter); }
-    this.#heldMs =
-      this.#misses =
-      this.#missedMs =
-      this.#maxWaitMs =
-        0;
-    this.#wasCutOff = false;
+    if (this.#deferred.size > 0) this.#restoreOrder();
     if (this.#blocked.size > 0) this.#blocked.clear();
+    this.#resetMeasurements();
+  }
+
+  #resetMeasurements(): void {
+    this.#heldMs = 0;
+    this.#misses = 0;
+    this.#missedMs = 0;
+    this.#maxWaitMs = 0;
+    this.#wasCutOff = false;
   }
 }

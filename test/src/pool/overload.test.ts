@@ -153,6 +153,33 @@ test("two overloaded replicas keep their rate, and neither is taken out", async 
   expect(events.filter(({ type }) => type === "circuit" || type === "ejection")).toEqual([]);
 });
 
+test.each([
+  { beside: "three slow reads of another table", slowReads: 3, updatesFrom: 70, most: 110 },
+  { beside: "a second locked text that arrives late", slowReads: 0, updatesFrom: 13, most: 180 },
+])(
+  "a lock of 40 s leaves few writes ambiguous, beside $beside",
+  async ({ slowReads, updatesFrom, most }) => {
+    const { db, clock, send, lock } = trafficStage();
+    clock.after(10_000, () => lock.until = 50_000);
+    let slow = 0;
+    const calls = send(20, [0, 80], (n) => {
+      if (n % 4 === 0) return db.query("insert into locked select pg_sleep(2)");
+      if (n % 4 === 1) return db.query("select pg_sleep(2) from locked");
+      return db.query("select pg_sleep($1)", [
+        clock.now() > 11_300 && slow++ < slowReads ? 3_000 : 2,
+      ]);
+    });
+    const updates = send(5, [updatesFrom, 80], () => db.query("update locked set n = 1"));
+    await clock.advance(120_000);
+    const failed = failures([...calls, ...updates]);
+    expect.soft(failed.filter(({ code }) => code === "AMBIGUOUS_WRITE").length).toBeLessThanOrEqual(
+      10,
+    );
+    expect.soft(failed.length).toBeLessThanOrEqual(most);
+    expect.soft(slowestMs([...calls, ...updates], 51)).toBeLessThan(20);
+  },
+);
+
 test("a lock of 40 s on two replicas takes neither out", async () => {
   const { db, clock, send, lock, events } = trafficStage(stage({ readPreference: "secondary" }));
   clock.after(10_000, () => lock.until = 50_000);
