@@ -34,6 +34,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
+import { whyPassedOver } from "../topology/rules/system-identifier.ts";
 import { describeNow } from "../health/server-description.ts";
 
 /** Cloudflare Workers: a connection can only be used in the request that opened it. */
@@ -158,7 +159,7 @@ export function toError(
     /(?=\. [A-Z])|$/,
     () => ` ${where}; no further attempt, because ${because}`,
   );
-  return new UnavailableError(worded(text), facts);
+  return new UnavailableError(worded(text) + passedOver(operation.scope.client), facts);
 }
 
 /** Whether any attempt may have run the statement. Of a transaction without a commit, nothing is kept. */
@@ -258,7 +259,17 @@ export function describeEndpoints(
     const failure = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
     length += failure.length;
     return `${endpoint.id} (${role}${at}${reason === role ? "" : `, ${reason}`}${failure})`;
-  }).join(", ");
+  }).join(", ") + passedOver(client);
+}
+
+/** A sentence for each server that runs as a primary, but may be one of another database. */
+function passedOver({ endpoints, topology }: CallClient): string {
+  return [...endpoints.values()].map((endpoint) => {
+    const why = whyPassedOver(topology, endpoint.member);
+    if (why === undefined) return "";
+    const name = `Endpoint "${endpoint.id}"${atAddress(endpoint)}`;
+    return `. ${name} runs as a primary, but was passed over: ${why}. Check the addresses`;
+  }).join("");
 }
 
 /** After so many characters of failures, further endpoints show only the kind of theirs (our choice). */

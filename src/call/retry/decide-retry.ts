@@ -46,7 +46,7 @@ export function decideRetry(
   const { retry } = client.settings.execution;
   const { outcome } = failed;
   const { now } = operation;
-  const giveUp = (because = ""): never => {
+  const giveUp = (because: string): never => {
     const first = outcome.kind === "readOnly" ? operation.firstCopy : undefined;
     if (first !== undefined) throw toError(first.endpoint, operation, first.failed, because);
     throw failed.failure?.passOn ?? toError(endpoint, operation, failed, because);
@@ -61,9 +61,9 @@ export function decideRetry(
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
   // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
-    return giveUp();
+    return giveUp("an earlier attempt may have written");
   }
-  if (operation.native?.receiver?.step) return giveUp();
+  if (operation.native?.receiver?.step) return giveUp("rows were already delivered");
   const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
   const hasOther = elsewhere(client, operation);
   // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.

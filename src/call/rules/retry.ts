@@ -56,10 +56,10 @@ const ELSEWHERE: Decision = { action: "retry", where: "elsewhere", delayMs: 0 };
 export function decide(situation: Situation): Decision {
   const { outcome } = situation;
   const { kind } = outcome;
-  if (NEVER_AGAIN[kind]) return fail();
+  if (NEVER_AGAIN[kind]) return fail("the error is final");
   if (outcome.executed === "yes") return fail("it has already run");
   if (situation.inTransaction) return fail("only the whole transaction can run again");
-  if (outcome.executed === "unknown" && situation.safe === "write") return fail();
+  if (outcome.executed === "unknown" && situation.safe === "write") return fail("it may have run");
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
   if (kind === "readOnly") return REROUTE;
@@ -100,6 +100,6 @@ export const NEVER_AGAIN:
     unreplicated: true,
   };
 
-function fail(because = ""): Decision {
+function fail(because: string): Decision {
   return { action: "fail", because };
 }

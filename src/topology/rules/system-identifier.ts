@@ -112,6 +112,14 @@ export function mayTakeWrites({ members, decision }: Topology, member: Member): 
     (said?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
 }
 
+/** Why a server that runs as a primary gets no writes, if its database is the reason. */
+export function whyPassedOver(topology: Topology, member: Member): string | undefined {
+  if (member.said?.report.role !== "primary" || member.absence !== undefined) return undefined;
+  if (isForeign(topology, member)) return "it belongs to another cluster";
+  if (member.role === "primary" || mayTakeWrites(topology, member)) return undefined;
+  return "it was given as a replica, and nothing shows that it belongs to the same cluster";
+}
+
 /**
  * The endpoints that may have moved to this one's database too: servers are upgraded one after the
  * other, and these have not answered since this one was.

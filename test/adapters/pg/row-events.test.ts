@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
+import { inspect } from "node:util";
 import pg from "pg";
 import { describe, expect, test } from "vitest";
 import { until, whyNoCluster } from "../../support/cluster/mod.ts";
@@ -92,6 +93,24 @@ describe.skipIf(whyNoCluster() !== undefined)("row events", () => {
       return [rows, ended, next];
     });
     expect(actual).toEqual(expected);
+  });
+
+  test("are not repeated after a lost connection, and the error says why", async () => {
+    const text = "select generate_series(1, 1e9) as lost";
+    const client = (await place.pool().connect()).on("error", () => {});
+    const query = client.query(
+      new pg.Query(text),
+    ).on("row", () => {});
+    await once(query, "row");
+    const failed = once(query, "error");
+    await place.pool().query(
+      "select pg_terminate_backend(pid) from pg_stat_activity where query = $1",
+      [text],
+    );
+    expect(inspect(await failed, { depth: 5, showHidden: true })).toContain(
+      "because rows were already delivered",
+    );
+    client.release(true);
   });
 
   test("come from a replica, and a listener may end the client", async () => {

@@ -6,7 +6,7 @@ import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { hashToken, holdfastApp, newToken } from "../../../adapters/http/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { connect, postgres } from "../../../adapters/postgres/mod.ts";
 import { socketFailure } from "../../../adapters/postgres/protocol/failure.ts";
 import { problemOf } from "../../../adapters/wire/problem-of.ts";
 import { type Connector, createHoldfast, type Holdfast, type HoldfastError } from "../../../mod.ts";
@@ -163,6 +163,15 @@ describe.skipIf(whyNoCluster())("on a real server", () => {
     }));
     expect(error.message).toMatch(KILLED);
     expect(error.cause).toMatchObject({ sqlState: "57P01" });
+  });
+
+  test("an error names another cluster's primary that was passed over", async () => {
+    await using db = connect([urlOf(await closedAddress()), cluster.primary.url()]);
+    const error = await errorOf(db.query("delete from t", [], { timeoutMs: 3_000 }));
+    expect(error.message).toMatch(
+      /"db2" at \S+ runs as a primary, but was passed over: .* same cluster/,
+    );
+    expect(problemOf(error).problem.message).not.toContain("127.0.0.1");
   });
 
   test("a stream says what ended it", async () => {
