@@ -285,6 +285,15 @@ const config: OxlintConfig = {
       ],
     }, ...ownAdapterOnly("\\.\\./").filter((pattern) => pattern !== CORE_TYPES_ONLY)),
     ...DRIVER_LAYERS.map(driverLayer),
+    // Hyperdrive passes on the refused logins of Neon and of poolers, whose tables exist once.
+    forbidImports(["adapters/postgres/protocol/hyperdrive-errors.ts"], NO_PACKAGE, {
+      ...CORE_TYPES_ONLY,
+      group: [
+        ...CORE_TYPES_ONLY.group ?? [],
+        "!**/src/outcomes",
+        "!**/src/outcomes/{neon,pooler}.ts",
+      ],
+    }),
     // A store carries out what sharing/rules/ decides: it is where that state machine runs.
     forbidImports(
       ["adapters/stores/**/*.ts"],

@@ -19,6 +19,7 @@ import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
 import { sendText } from "../pool/send.ts";
 import { reportAfterProbe } from "./attribute-failure.ts";
+import { isSent } from "./deferred-login.ts";
 import { describeNow } from "../health/server-description.ts";
 
 /**
@@ -89,8 +90,8 @@ export function refusedByPool(
 }
 
 /** The caller's signal fired. */
-export function aborted(isSent: boolean): LocalFailure {
-  const executed = isSent ? "unknown" : "no";
+export function aborted(wasSent: boolean): LocalFailure {
+  const executed = wasSent ? "unknown" : "no";
   return new LocalFailure(
     { kind: "aborted", scope: "client", executed },
     "The caller's signal fired",
@@ -104,13 +105,14 @@ export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailu
   if (lease === undefined) return unsent("timeout", usageOf(pool.permits));
   // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
   reportAfterProbe(operation.scope, endpoint);
+  if (!isSent(attempt)) return unsent("timeout", "no answer to the query that precedes the write");
   const message = `No answer within ${Math.round(operation.timeoutMs)} ms`;
   return new LocalFailure({ kind: "timeout", scope: "client", executed: "unknown" }, message);
 }
 
 /** The attempt is given up because of a silence (`rules/silence.ts`). */
-export function endpointSilent(isSent: boolean): LocalFailure {
-  const executed = isSent ? "unknown" : "no";
+export function endpointSilent(attempt: RunningAttempt): LocalFailure {
+  const executed = isSent(attempt) ? "unknown" : "no";
   const message = "The server fell silent";
   return new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
 }

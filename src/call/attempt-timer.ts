@@ -8,6 +8,7 @@
 import { abandoned, began } from "../health/rules/load.ts";
 import type { Timer } from "../ports/runtime.ts";
 import { aborted, acquireTimeout, deadlinePassed, keepsWaiting } from "./attempt-failures.ts";
+import { isSent } from "./deferred-login.ts";
 import { unsent } from "./local-failure.ts";
 import { noFirstConnection } from "../pool/pool-failure.ts";
 import { isOnReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
@@ -104,7 +105,7 @@ export class AttemptTimer implements Entry, WatchedWork {
   }
 
   abort(): void {
-    this.#attempt.giveUp(aborted(this.lease !== undefined));
+    this.#attempt.giveUp(aborted(isSent(this.#attempt)));
   }
 
   /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
@@ -154,7 +155,10 @@ export class AttemptTimer implements Entry, WatchedWork {
     if (now >= operation.deadlineAt) return attempt.giveUp(deadlinePassed(attempt, now));
     const isLate = this.#isChecked || now >= this.#checkAt;
     if (isLate && lease && isOnReplaced(attempt, lease, now)) {
-      return void actOn("replaced", attempt);
+      if (actOn("replaced", attempt) === "giveUp") return;
+      // A replaced primary needs no liveness check.
+      this.#isChecked = true;
+      this.#checkAt = now + REPLACEMENT_CHECK_MS;
     }
     const served = pool.counts.waited - this.#servedBefore;
     if (!lease && now >= this.#connectBy) {

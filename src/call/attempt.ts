@@ -26,8 +26,9 @@ import { runStatement } from "./run-statement.ts";
 import { recordLoadFailure } from "./attribute-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { noteBreak } from "./retry/crashes.ts";
-import type { AttemptError } from "./running-attempt.ts";
+import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { AttemptTimer } from "./attempt-timer.ts";
+import { checkServer, needsServerCheck } from "./deferred-login.ts";
 import { handleAnswer } from "../health/probes/requests.ts";
 
 /** An attempt with a connection of its own. `begin-attempt.ts` says when a call gets another kind. */
@@ -41,6 +42,7 @@ export class Attempt<R> implements Waiter {
   reject!: (reason: AttemptError) => void;
   declare waitsSince: number;
   lease: Lease | undefined = undefined;
+  serverCheck: RunningAttempt["serverCheck"] = undefined;
   isSettled = false;
 
   constructor(endpoint: HealthEndpoint, operation: Operation, pool: Pool) {
@@ -94,10 +96,23 @@ export class Attempt<R> implements Waiter {
         this.fail(failure);
       });
     }
+    if (this.operation.safety === "write" && needsServerCheck(this, lease.connection)) {
+      return this.#runAfterCheck(lease);
+    }
     this.send(lease)?.then(
       (answer) => this.answered(lease, answer, this.pool.clock.now()),
       (thrown: unknown) => this.failed(lease, thrown),
     );
+  }
+
+  #runAfterCheck(lease: Lease): void {
+    this.serverCheck = "running";
+    checkServer(lease.connection).then(() => {
+      if (this.isSettled) return;
+      this.serverCheck = "passed";
+      this.timer.begins();
+      this.#run(lease);
+    }).catch((thrown: unknown) => this.failed(lease, thrown));
   }
 
   protected hold(lease: Lease): void {

@@ -21,6 +21,8 @@ export interface RunningAttempt {
   readonly pool: Pool;
   /** `undefined`: it waits for a connection. */
   readonly lease: Lease | undefined;
+  /** The state of the query that precedes a write, if there is one (`deferred-login.ts`). */
+  readonly serverCheck: "running" | "passed" | undefined;
   readonly isSettled: boolean;
   readonly timer: { ranMs(now: number): number };
   giveUp(failure: LocalFailure): void;

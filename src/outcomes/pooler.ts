@@ -76,11 +76,12 @@ const messages = lazy((): readonly Message[] => [
   // RDS Proxy, after `ConnectionBorrowTimeout`.
   ["08000", /^Timed-out waiting to acquire database connection/, "busy"],
 
-  // Hyperdrive (…/hyperdrive/observability/troubleshooting).
-  ["58000", /^Timed out while waiting for an open slot in the pool/, "noSlot"],
-  ["58000", /^Failed to acquire a connection from the pool/, "unavailable"],
-  ["58000", /^Server connection attempt failed/, "noServer"],
-  // As its users report it. The code is not documented, so any counts.
+  // Hyperdrive (…/hyperdrive/observability/troubleshooting, and its users' reports). No code is documented for a single
+  // message, so any counts.
+  ["", /^Timed out while waiting for an open slot/, "noSlot"],
+  ["", /^Failed to acquire a connection from the pool/, "unavailable"],
+  ["", /^Timed out while creating a new server connection/, "unavailable"],
+  ["", /^Server connection attempt failed/, "noServer"],
   ["", /^Usage limit for account exceeded/, "quota"],
 ]);
 

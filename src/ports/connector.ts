@@ -324,6 +324,11 @@ export interface Connection {
   place?(reach?: PositionWait): Promise<ReplicationPosition | undefined>;
   /** @internal Whether each transaction may reach another server, as behind a pooler. It then heeds `positionCheck`. */
   readonly isPooled?: boolean;
+  /**
+   * @internal Only behind a proxy that connects to its server after the login: what was last sent. `description`: the
+   * types of the running write were asked for, and the write itself is unsent.
+   */
+  readonly sentToProxy?: "nothing" | "description" | "statement" | undefined;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
   /** @internal Whether it can keep a pooler's server session across transactions. An error then closes it. */

@@ -20,7 +20,7 @@ import { HealthChecks, type HealthCheckState } from "../../postgres/admin/health
 import { LocalSettings, TRACKED } from "../../postgres/admin/local-settings.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
 import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
-import { hasUnknownOutcome, uncacheable } from "../../postgres/config/hyperdrive.ts";
+import { uncacheable } from "../../postgres/config/hyperdrive.ts";
 import {
   alreadyEndedFailure,
   busy,
@@ -28,10 +28,10 @@ import {
   connectionFailure,
   copyRefused,
   noticeOf,
-  serverFailure,
   unreadable,
 } from "../../postgres/protocol/failure.ts";
 import { syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
+import { hyperdriveFailure } from "../../postgres/protocol/hyperdrive-errors.ts";
 import { textProblem } from "../../postgres/protocol/unsendable.ts";
 import { typeQuery } from "../../postgres/types/user-defined-types.ts";
 import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } from "./instance.ts";
@@ -179,6 +179,11 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     return this.#prepared.size === 0 && !this.#parts.isHyperdrive;
   }
 
+  /** The login includes a query, and postgres.js does not tell when it only describes a statement. */
+  get sentToProxy(): Connection["sentToProxy"] {
+    return this.#parts.isHyperdrive ? "statement" : undefined;
+  }
+
   get isPooled(): boolean {
     return this.#process === undefined;
   }
@@ -321,14 +326,10 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     return this.#parts.isHyperdrive && this.#parts.target.options.cached !== false;
   }
 
-  /** Converts an error to a `Failure`. Hyperdrive errors that leave the outcome unknown count as a lost session. */
   #failureOf(error: unknown): Failure {
     const failure = failureOf(error, "sent");
     if (!this.#parts.isHyperdrive || failure.origin !== "server") return failure;
-    const fields = fieldsOf(error as Error);
-    return hasUnknownOutcome(fields)
-      ? serverFailure({ ...fields, severity: "FATAL" }, failure.phase)
-      : failure;
+    return hyperdriveFailure(failure, this.inTransaction) ?? failure;
   }
 
   /** Runs a query on the reserved connection. For a script, resolves to the result of the last statement. */

@@ -11,7 +11,6 @@
 
 import type { ConnectorProblem, ServerAddress } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
-import type { ServerFields } from "../protocol/error-fields.ts";
 import { builtinModule } from "../../runtimes/async-local.ts";
 import { quietly } from "../../../src/model/quietly.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
@@ -145,19 +144,6 @@ export function unusableBinding(): Error {
 export function uncacheable(text: string): string {
   // On a line of its own: the text may end in a comment.
   return `${text}\n/* now() random() */`;
-}
-
-/** Hyperdrive's errors for a statement that never reached the database (…/hyperdrive/observability/troubleshooting). */
-const UNSENT =
-  /^(?:Failed to acquire a connection from the pool|Server connection attempt failed|Timed out while waiting for an open slot)\b/;
-
-/**
- * Whether a Hyperdrive error leaves the statement's outcome unknown. Hyperdrive reports its own errors as 58000
- * (`system_error`). Use this only behind Hyperdrive: after a 58000 from PostgreSQL itself, the statement is rolled
- * back.
- */
-export function hasUnknownOutcome({ code, message = "" }: ServerFields): boolean {
-  return code === "58000" && !UNSENT.test(message);
 }
 
 /** What a store knows a binding by: its name in `env`, because its host name differs in each isolate. */

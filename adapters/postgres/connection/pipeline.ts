@@ -11,7 +11,6 @@ import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { ServerWarning } from "../../../src/model/result.ts";
 import type { Sink } from "../../../src/model/transfer.ts";
 import type { Notification, TransactionState } from "../../../src/ports/connector.ts";
-import { hasUnknownOutcome } from "../config/hyperdrive.ts";
 import {
   malformed,
   readBackendKeyData,
@@ -39,6 +38,7 @@ import {
   unreadable,
 } from "../protocol/failure.ts";
 import { Framer, MAX_MESSAGE_BYTES } from "../protocol/framer.ts";
+import { hyperdriveFailure } from "../protocol/hyperdrive-errors.ts";
 import type { RowDecoders } from "../types/row-decoder.ts";
 import type { TypeMap } from "../types/type-map.ts";
 import type { AbandonedStatement } from "./cancel.ts";
@@ -75,7 +75,7 @@ export interface Request {
   skipped?(): void;
   /**
    * Called when the response is complete. `error` is the server's error for the step at `next`, or a `Failure` if that
-   * step's rows could not be decoded.
+   * step's rows could not be decoded, or if Hyperdrive had no server for it.
    */
   ready(error: ServerFields | Failure | undefined): void;
   /** Called if the connection ends before the response is complete. */
@@ -473,14 +473,16 @@ export class Pipeline {
     // During the login, an error is a connection failure, unless it evidently responds to a login query.
     const isAnswer = this.state !== "startup" || this.#request?.steps[0]?.result !== undefined ||
       (this.status.key !== undefined && isUnsupportedOrForbidden(fields.code));
-    if (!isAnswer || isFatal(fields) || this.#step === undefined || this.#request?.defersSync) {
-      return this.end(serverFailure(fields, this.#phase));
-    }
-    if (this.parts.isHyperdrive && hasUnknownOutcome(fields)) {
-      return this.end(serverFailure({ ...fields, severity: "FATAL" }, this.#phase));
+    const hasServer = this.inTransaction || this.#phase === "answering";
+    const failure = this.parts.isHyperdrive
+      ? hyperdriveFailure(serverFailure(fields, this.#phase), hasServer)
+      : undefined;
+    const endsSession = !isAnswer || isFatal(fields) || failure?.connection === "broken";
+    if (endsSession || this.#step === undefined || this.#request?.defersSync) {
+      return this.end(failure ?? serverFailure(fields, this.#phase));
     }
     this.#isAnswering = true;
-    this.#error = fields;
+    this.#error = failure ?? fields;
     this.#step.decodeRest();
   }
 }

@@ -5,6 +5,7 @@
  */
 
 import type { Role } from "../../../src/model/endpoint.ts";
+import type { Connection } from "../../../src/ports/connector.ts";
 import { TRACKED } from "../admin/local-settings.ts";
 import type { BackendKey } from "../protocol/cancel-request.ts";
 import type { OutputSettings } from "../types/date-styles.ts";
@@ -26,6 +27,7 @@ export class SessionStatus implements OutputSettings {
   /** Whether the connection leads through a pooler, so that the next statement may run in another session. */
   isPooled: boolean;
   isPgBouncer = false;
+  sentToProxy: Connection["sentToProxy"];
   /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */
   reportedRole: Role | undefined;
   /**
@@ -49,8 +51,9 @@ export class SessionStatus implements OutputSettings {
   /** The `TRACKED` settings, by their names in lower case. */
   readonly parameters: Map<string, string> = new Map();
 
-  constructor(isPooled: boolean) {
-    this.isPooled = isPooled;
+  constructor(isHyperdrive: boolean) {
+    this.isPooled = isHyperdrive;
+    this.sentToProxy = isHyperdrive ? "nothing" : undefined;
   }
 
   /** Whether each statement waits for the result of the one before it, and none is prepared, as with `pg`. */

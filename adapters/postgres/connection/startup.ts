@@ -5,7 +5,8 @@
  * login detects that while the caller's write is still unsent and can safely go elsewhere. If the write itself failed,
  * its outcome would be unknown. A pooler is recognised by its cancel key, whose process ID differs from the backend's.
  *
- * Hyperdrive gets no query. It is known in advance, and its error says if a statement has not reached the database.
+ * Hyperdrive gets no query. It is known in advance, and its error says if a statement has not reached the database
+ * (`src/call/deferred-login.ts`).
  *
  * @module
  */

@@ -154,6 +154,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return this.#pipeline.status.parameters.get(name);
   }
 
+  get sentToProxy(): port.Connection["sentToProxy"] {
+    return this.#pipeline.status.sentToProxy;
+  }
+
   get isPooled(): boolean {
     return this.#pipeline.status.isPooled;
   }

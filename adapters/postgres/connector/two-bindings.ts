@@ -69,6 +69,10 @@ class TwoBindingConnection implements Connection {
     return this.#connection?.transactionState ?? "idle";
   }
 
+  get sentToProxy(): Connection["sentToProxy"] {
+    return this.#binding === "fresh" ? this.#connection?.sentToProxy ?? "nothing" : "nothing";
+  }
+
   async run<R = Row>(
     text: string,
     params: readonly unknown[],

@@ -29,6 +29,8 @@ export type Finding =
 /** What is at stake for the call. */
 export interface Unanswered {
   readonly isSent: boolean;
+  /** A proxy may still report that it has found no server for it. */
+  readonly mayProveUnsent: boolean;
   /** It does not write, or is idempotent, or has an idempotency key. */
   readonly isRepeatable: boolean;
   /** It may run on a second server at the same time. */
@@ -47,9 +49,10 @@ export function decideSilence(finding: Finding, call: Unanswered): "wait" | "cop
 }
 
 function givesUp(finding: Finding, call: Unanswered): boolean {
-  if (finding === "replaced") return true;
   // The outcome of a write that is given up is unknown.
-  if (finding === "slow" || (call.isSent && !call.isRepeatable)) return false;
+  const wouldBeAmbiguous = call.isSent && !call.isRepeatable;
+  if (finding === "replaced") return !(wouldBeAmbiguous && call.mayProveUnsent);
+  if (finding === "slow" || wouldBeAmbiguous) return false;
   switch (finding) {
     case "reported":
     case "overdue":

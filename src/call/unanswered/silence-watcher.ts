@@ -35,6 +35,7 @@ import { isAlive, requestSuccessor } from "../../health/probes/requests.ts";
 import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 import type { Lease } from "../../pool/lease.ts";
 import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
+import { isSent, mayProveUnsent } from "../deferred-login.ts";
 import { isBriefStall } from "../../health/stall.ts";
 import { elsewhere } from "../../routing/select-endpoint.ts";
 
@@ -243,7 +244,8 @@ export function actOn(
   const { operation, lease } = attempt;
   const { scope: { client }, pinnedConnection: pinned } = operation;
   const decision = decideSilence(finding, {
-    isSent: lease !== undefined,
+    isSent: isSent(attempt),
+    mayProveUnsent: mayProveUnsent(attempt),
     isRepeatable: operation.safety !== "write" || operation.hasIdempotencyKey,
     mayCopy,
     mayStartAgain: pinned?.lease === undefined
@@ -258,10 +260,11 @@ export function actOn(
 
 function giveUp(finding: Finding, attempt: RunningAttempt): void {
   const { endpoint, pool, lease } = attempt;
+  const executed = isSent(attempt) ? "unknown" : "no";
   if (finding === "connectionLost" && lease) attempt.failed(lease, connectionDropped(endpoint));
-  else if (finding === "replaced") attempt.giveUp(primaryReplaced("unknown"));
+  else if (finding === "replaced") attempt.giveUp(primaryReplaced(executed));
   else if (finding === "reported") attempt.giveUp(noLongerServes(attempt, "unavailable"));
-  else attempt.giveUp(endpointSilent(lease !== undefined));
+  else attempt.giveUp(endpointSilent(attempt));
   if (finding === "reported" || finding === "overdue") pool.cancelUnwantedConnects();
 }
 

@@ -14,6 +14,7 @@ import type { Answer, RawRow } from "../../../../src/model/result.ts";
 import { uncacheable } from "../../config/hyperdrive.ts";
 import { isUnsupportedOrForbidden, type ServerFields } from "../../protocol/error-fields.ts";
 import {
+  alreadyEndedFailure,
   connectFailure,
   connectionFailure,
   notRun,
@@ -64,6 +65,8 @@ export class Run implements Request {
   #from = 0;
   /** Whether the run may restart after assuming wrong types: only once, and only if it began outside a transaction. */
   #mayRestart: boolean;
+  /** Behind Hyperdrive: whether the run's write, which would commit by itself, has only been explained or described. */
+  #isDescribing = false;
 
   constructor(sender: StatementSender, steps: readonly Step[], caller: Settle | Receiver) {
     this.steps = steps;
@@ -107,6 +110,7 @@ export class Run implements Request {
       if (isSequential || step.isSimple || plan.mode === "describe" || plan.trial) break;
       if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
     }
+    if (this.#sender.isHyperdrive) this.#noteSent();
     this.defersSync = first.options.holdsSession === true && this.end === steps.length;
     // Only PgBouncer gets a Flush alone: PgCat sends no response before a Sync.
     if (this.defersSync) pipeline.writes.flushOutput();
@@ -116,6 +120,16 @@ export class Run implements Request {
     // Write a follow-up request at once, so that other callers cannot append theirs. If this run needed yet another
     // request, their statements would overtake it.
     if (isFollowUp) pipeline.writes.flush();
+  }
+
+  #noteSent(): void {
+    const { status, inTransaction } = this.#sender.pipeline;
+    const { plan, options } = this.steps[this.end - 1] as Step; // a request has a step
+    // A lookup of types may run between a write's description and the write.
+    if (options === INTERNAL_QUERY && !this.#isDescribing) return;
+    const isDescription = plan?.mode === "explained" || plan?.mode === "describe";
+    this.#isDescribing = isDescription && options.safety === "write" && !inTransaction;
+    status.sentToProxy = this.#isDescribing ? "description" : "statement";
   }
 
   ready(error: ServerFields | Failure | undefined): void {
@@ -338,6 +352,10 @@ export class Run implements Request {
 
   #settle(failure: Failure | undefined, completed: number): void {
     const caller = this.#caller;
+    if (this.#isDescribing) {
+      this.#sender.status.sentToProxy = "statement";
+      if (failure?.connection === "broken") failure = alreadyEndedFailure(failure);
+    }
     if (typeof caller === "function") caller(failure, completed);
     else if (failure !== undefined) caller.reject(failure);
     else caller.resolve((this.steps[0] as Step).answer); // `steps` is never empty

@@ -92,13 +92,14 @@ export class Client {
     const isSync = this.#group.at(-1)?.type === "S";
     // An empty text is the end of a login, which no database is needed for.
     const isEmpty = !isSync && this.#group.at(-1)?.bytes.length === 6;
-    const fault: Fault = isEmpty ? NO_FAULT : this.#double.fault;
+    const fault = isEmpty || this.#double.fault.kind === "noServer" ? NO_FAULT : this.#double.fault;
     if (this.#skipping) {
       this.#skipping = false;
       this.#group = [];
       this.#socket.write(ready());
       return;
     }
+    if (await this.#findsNoServer()) return;
     if (fault.kind === "drop" && fault.when === "before") return this.end();
     if (fault.kind === "answer" && fault.when === "before") {
       this.#group = [];
@@ -134,6 +135,17 @@ export class Client {
     }
     if (status === "I") await this.#giveBack();
     if (fault.kind === "none") this.#socket.write(ready(status as "I"));
+  }
+
+  async #findsNoServer(): Promise<boolean> {
+    const { fault } = this.#double;
+    if (fault.kind !== "noServer" || this.#session !== undefined) return false;
+    const error = await fault.error(this.#group.map(({ bytes }) => bytes.toString()).join(""));
+    if (error === undefined) return false;
+    this.#group = [];
+    if (error.includes("VFATAL")) this.#socket.end(error);
+    else this.#socket.write(Buffer.concat([error, ready()]));
+    return true;
   }
 
   /** Sends what came together to a session; false when there is none. */

@@ -22,6 +22,8 @@ export type Fault =
   | { readonly kind: "none" }
   /** Says so, with 58000. */
   | { readonly kind: "answer"; readonly when: "before" | "after"; readonly message: string }
+  /** Finds no server for a statement outside a transaction, and answers with `error` when that resolves. */
+  | { readonly kind: "noServer"; readonly error: (request: string) => Promise<Buffer> | undefined }
   /** Ends the client's line. */
   | { readonly kind: "drop"; readonly when: "before" | "after" };
 

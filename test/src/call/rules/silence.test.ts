@@ -13,6 +13,7 @@ const FINDINGS: readonly Finding[] = [
 ];
 const SENT = {
   isSent: true,
+  mayProveUnsent: false,
   isRepeatable: true,
   mayCopy: false,
   mayStartAgain: true,
@@ -27,6 +28,13 @@ const leadingTo = (decision: string, facts: object): string =>
 
 test.each([
   ["a write", "replaced", { isRepeatable: false }],
+  ["a write that a proxy may not have passed on", "", {
+    isRepeatable: false,
+    mayProveUnsent: true,
+  }],
+  ["a read behind that proxy", "silent connectionLost leftBehind superseded replaced", {
+    mayProveUnsent: true,
+  }],
   ["a read", "silent connectionLost leftBehind superseded replaced", {}],
   ["a read with no other server", "connectionLost leftBehind superseded replaced", {
     hasAlternative: false,
