@@ -3,7 +3,7 @@
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 import { check, same } from "../check.ts";
 import type { ConnectorCase } from "./case.ts";
-import { failureOf, onlyFor, type Stage, withConnection, withTable } from "./stage.ts";
+import { createTable, failureOf, onlyFor, type Stage, withConnection, withTable } from "./stage.ts";
 
 async function three({ run }: Stage, table: string): Promise<void> {
   await run(`insert into ${table} values (1, 'a', 1), (2, 'b', 2), (3, 'c', 3)`);
@@ -39,9 +39,9 @@ export const counts: readonly ConnectorCase[] = [
     const answer = await run(`insert into ${table} values (7, 'a', 1) returning id`);
     same([answer.rows, answer.rowsAffected], [[{ id: 7 }], 1], "the answer");
   }, onlyFor("postgres", "MySQL has no RETURNING")),
-  withConnection("generated key: an insert returns lastInsertId", async ({ connection, run }) => {
-    const table = `contract_${crypto.randomUUID().replaceAll("-", "")}`;
-    await run(`create table ${table} (id bigint auto_increment primary key, n int)`);
+  withConnection("generated key: an insert returns lastInsertId", async (stage) => {
+    const { connection, run } = stage;
+    const table = await createTable(stage, "(id bigint auto_increment primary key, n int)");
     try {
       await run(`insert into ${table} (n) values (1)`);
       const { lastInsertId } = await run(`insert into ${table} (n) values (2)`);

@@ -7,7 +7,7 @@ import { failureOf, onlyFor, withConnection, withTable, type Words } from "./sta
 
 const FAULTS: readonly (readonly [keyof Words["code"], (table: string) => string])[] = [
   ["syntax", () => "selec 1"],
-  ["unknownTable", () => "select * from contract_no_such_table"],
+  ["unknownTable", (table) => `select * from ${table}_absent`],
   ["duplicate", (table) => `insert into ${table} values (1, 'b', 1)`],
   ["notNull", (table) => `insert into ${table} values (2, null, 1)`],
   ["check", (table) => `insert into ${table} values (2, 'b', 100)`],

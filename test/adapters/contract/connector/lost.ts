@@ -5,7 +5,15 @@ import type { Answer } from "../../../../src/model/result.ts";
 import type { Connector } from "../../../../src/ports/connector.ts";
 import { check, same } from "../check.ts";
 import type { ConnectorCase } from "./case.ts";
-import { failureOf, LIMIT, needsTransactions, type Stage, withTable } from "./stage.ts";
+import {
+  failureOf,
+  LIMIT,
+  needsTransactions,
+  type Stage,
+  terminate,
+  terminating,
+  withTable,
+} from "./stage.ts";
 
 function ended({ dialect, name }: Connector): string | undefined {
   if (dialect !== "postgres") return "the test cannot terminate a PlanetScale session";
@@ -43,10 +51,10 @@ async function endedWhile(stage: Stage, text: string): Promise<unknown[]> {
 
 const LOST = ["disconnected", "endpoint", "unknown"];
 
-export const lost: readonly ConnectorCase[] = [
+const whileBusy: readonly ConnectorCase[] = [
   withTable("lost: during an autocommit write, the outcome is unknown", async (stage, table) => {
     await stage.run(`insert into ${table} values (1, 'a', 1)`);
-    const text = `update ${table} set n = 2 where pg_sleep(600) is not null`;
+    const text = `update ${table} set n = 2 where ${stage.words.sleeps}`;
     same(await endedWhile(stage, text), LOST, "the outcome");
   }, ended),
   withTable(
@@ -54,7 +62,7 @@ export const lost: readonly ConnectorCase[] = [
     async (stage, table) => {
       await stage.run("begin");
       await stage.run(`insert into ${table} values (1, 'a', 1)`);
-      same(await endedWhile(stage, "select pg_sleep(600)"), LOST, "the outcome");
+      same(await endedWhile(stage, stage.words.endless), LOST, "the outcome");
       check(!stage.connection.usable, "the connection is not usable");
       const failure = await failureOf(stage.run("commit"));
       same(classifyFailure(failure, "postgres").executed, "no", "whether COMMIT ran");
@@ -65,7 +73,7 @@ export const lost: readonly ConnectorCase[] = [
   withTable("lost: during COMMIT, the outcome is unknown", async (stage, table) => {
     const { run } = stage;
     await run(`create function ${table}_slow() returns trigger language plpgsql
-      as $$ begin perform pg_sleep(600); return null; end $$`);
+      as $$ begin perform ${stage.words.sleeps}; return null; end $$`);
     try {
       await run(`create constraint trigger slow after insert on ${table}
         deferrable initially deferred for each row execute function ${table}_slow()`);
@@ -77,18 +85,24 @@ export const lost: readonly ConnectorCase[] = [
       await elsewhere(stage, `drop function ${table}_slow() cascade`);
     }
   }, endedInside),
-  withTable("lost: before BEGIN, the connection is reported as broken", async (stage) => {
-    const { rows: [row] } = await stage.run("select pg_backend_pid() as pid");
-    await elsewhere(stage, `select pg_terminate_backend(${Number(row?.["pid"])})`);
-    const failure = await failureOf(stage.run("begin"));
-    same(failure.connection, "broken", "the connection");
-    same(
-      classifyFailure(failure, "postgres").kind !== "statement",
-      true,
-      "that it is not the statement's fault",
-    );
-    check(!stage.connection.usable, "the connection is not usable");
-  }, hasASession),
+];
+
+export const lost: readonly ConnectorCase[] = [
+  ...whileBusy.map((one) => terminating("busy session", one)),
+  terminating(
+    "idle session",
+    withTable("lost: before BEGIN, the connection is reported as broken", async (stage) => {
+      await terminate(stage.ground.connector, stage.connection);
+      const failure = await failureOf(stage.run("begin"));
+      same(failure.connection, "broken", "the connection");
+      same(
+        classifyFailure(failure, "postgres").kind !== "statement",
+        true,
+        "that it is not the statement's fault",
+      );
+      check(!stage.connection.usable, "the connection is not usable");
+    }, hasASession),
+  ),
   withTable(
     "deadline: an aborted write has an unknown outcome and does not block later writes",
     async (stage, table) => {

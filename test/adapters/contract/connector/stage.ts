@@ -38,12 +38,12 @@ export interface Words {
   };
 }
 
-const WORDS: Readonly<Record<Connector["dialect"], Words>> = {
+const wordsFor = (sleepSeconds = 600): Readonly<Record<Connector["dialect"], Words>> => ({
   postgres: {
     place: (n) => `$${n}`,
     text: (n) => `$${n}::text`,
-    endless: "select pg_sleep(600)",
-    sleeps: "pg_sleep(600) is not null",
+    endless: `select pg_sleep(${sleepSeconds})`,
+    sleeps: `pg_sleep(${sleepSeconds}) is not null`,
     code: {
       syntax: "42601",
       unknownTable: "42P01",
@@ -56,8 +56,8 @@ const WORDS: Readonly<Record<Connector["dialect"], Words>> = {
   mysql: {
     place: () => "?",
     text: () => "?",
-    endless: "select sleep(600)",
-    sleeps: "sleep(600) = 1",
+    endless: `select sleep(${sleepSeconds})`,
+    sleeps: `sleep(${sleepSeconds}) = 1`,
     code: {
       syntax: "1064",
       unknownTable: "1146",
@@ -67,7 +67,7 @@ const WORDS: Readonly<Record<Connector["dialect"], Words>> = {
       half: "PARAMETER",
     },
   },
-};
+});
 
 /** A case with one connection. */
 export function withConnection(
@@ -81,7 +81,7 @@ export function withConnection(
       await play({
         connection,
         ground,
-        words: WORDS[ground.connector.dialect],
+        words: wordsFor(ground.sleepSeconds)[ground.connector.dialect],
         run: (text, params = []) => connection.run(text, params, { prepare: true }),
       });
     } finally {
@@ -91,6 +91,39 @@ export function withConnection(
   return impossible === undefined ? { name, run } : { name, run, impossible };
 }
 
+/** A name that nothing has yet. It leaves room for a suffix within PostgreSQL's 63 bytes. */
+export function uniqueName({ prefix = "contract_" }: ConnectorGround): string {
+  return prefix + crypto.randomUUID().replaceAll("-", "").slice(-16);
+}
+
+/** Returns the new table's name. */
+export async function createTable({ ground, run }: Stage, columns: string): Promise<string> {
+  const table = uniqueName(ground);
+  await run(`create ${ground.isUnlogged ? "unlogged table" : "table"} ${table} ${columns}`);
+  return table;
+}
+
+/** Ends a PostgreSQL session from another one. The process ID alone could be a stranger's on another server. */
+export async function terminate(connector: Connector, connection: Connection): Promise<void> {
+  const identity = "pid || ' ' || extract(epoch from backend_start)";
+  const own = `select ${identity} as id from pg_stat_activity where pid = pg_backend_pid()`;
+  const { rows: [session] } = await connection.run(own, [], { prepare: true });
+  const other = await connector.connect(LIMIT);
+  try {
+    const text = `select pg_terminate_backend(pid) from pg_stat_activity where ${identity} = $1`;
+    await other.run(text, [session?.["id"]], { prepare: true });
+  } finally {
+    await other.close();
+  }
+}
+
+export function terminating(
+  terminates: NonNullable<ConnectorCase["terminates"]>,
+  one: ConnectorCase,
+): ConnectorCase {
+  return { ...one, terminates };
+}
+
 /** A case with a connection and a table `(id int primary key, word text not null, n int check (n < 100))`. */
 export function withTable(
   name: string,
@@ -98,9 +131,8 @@ export function withTable(
   impossible?: ConnectorCase["impossible"],
 ): ConnectorCase {
   return withConnection(name, async (stage) => {
-    const table = `contract_${crypto.randomUUID().replaceAll("-", "")}`;
     const columns = "(id int primary key, word varchar(200) not null, n int, check (n < 100))";
-    await stage.run(`create table ${table} ${columns}`);
+    const table = await createTable(stage, columns);
     try {
       await play(stage, table);
     } finally {

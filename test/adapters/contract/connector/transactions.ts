@@ -7,6 +7,7 @@ import {
   LIMIT,
   needsTransactions,
   type Stage,
+  terminating,
   withConnection,
   withTable,
 } from "./stage.ts";
@@ -132,7 +133,7 @@ export const transactions: readonly ConnectorCase[] = [
       needsTransactions,
     )
   ),
-  ...STEPS.map((_, i) => lostAfter(i + 1)),
+  ...STEPS.map((_, i) => terminating("busy session", lostAfter(i + 1))),
 ];
 
 /** The line ends from the other side after so many steps. */
@@ -175,18 +176,21 @@ export const cancelling: readonly ConnectorCase[] = [
     connection.destroy();
     await first;
   }),
-  withConnection(
-    "onLost: is called when the server closes an idle connection",
-    async ({ connection, ground }) => {
-      const lost = new Promise<void>((resolve) => {
-        connection.onLost = resolve;
-      });
-      check(ground.hangUp !== undefined, "the ground can end the line of this connector");
-      await ground.hangUp(connection);
-      await lost;
-      check(!connection.usable, "it is not usable");
-    },
-    ({ transport }) =>
-      transport === "http" ? "outside of a transaction it has no socket" : undefined,
+  terminating(
+    "idle session",
+    withConnection(
+      "onLost: is called when the server closes an idle connection",
+      async ({ connection, ground }) => {
+        const lost = new Promise<void>((resolve) => {
+          connection.onLost = resolve;
+        });
+        check(ground.hangUp !== undefined, "the ground can end the line of this connector");
+        await ground.hangUp(connection);
+        await lost;
+        check(!connection.usable, "it is not usable");
+      },
+      ({ transport }) =>
+        transport === "http" ? "outside of a transaction it has no socket" : undefined,
+    ),
   ),
 ];

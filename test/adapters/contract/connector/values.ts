@@ -106,7 +106,7 @@ const TEXTS: readonly (readonly [name: string, text: string])[] = [
   ["spaces at both ends", "  a  "],
   ["letters of many scripts", "Zażółć gęślą jaźń 日本語 עברית"],
   ["characters beyond 16 bits", "🦊👩‍👩‍👧\u{10FFFF}"],
-  ["quotes that would end a literal", "'; drop table users; --"],
+  ["quotes that would end a literal", "'; select 'injected'; --"],
   ["doubled quotes and backslashes", "\\'' \\\\ \" ` \\"],
   ["comments", "/* -- # */ --"],
   ["placeholders", "$1 ? ?? :name $$ %s"],
