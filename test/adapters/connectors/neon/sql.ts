@@ -21,7 +21,7 @@ import {
 export { type Answered, refused } from "./proxy/answers.ts";
 
 /** The count is written as a signed integer (`libs/proxy/postgres-protocol2/src/message/frontend.rs`). */
-const MAX_PARAMETERS = 32_767;
+export const MAX_PARAMETERS = 32_767;
 
 /** A request under way; `cancel` is what the proxy does when its client hangs up. */
 export interface Job {

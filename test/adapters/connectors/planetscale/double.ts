@@ -42,7 +42,7 @@ interface Session {
   };
 }
 
-interface Reply {
+export interface Reply {
   readonly session: Session;
   readonly result?: WireResult;
   readonly error?: { readonly code: string; readonly message: string };

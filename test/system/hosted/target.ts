@@ -1,0 +1,132 @@
+/** Reads from the environment which database to check, and with which connectors. Nothing here connects. */
+
+import {
+  isPoolerAddress,
+  NEON_HOST,
+  PLANETSCALE_HOST,
+} from "../../../adapters/connectors/neon/hosts.ts";
+import { neon } from "../../../adapters/connectors/neon/mod.ts";
+import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
+import { readConnectionString } from "../../../adapters/postgres/config/connection-string.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
+import { isLoopback } from "../../../adapters/wire/loopback.ts";
+import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
+import type { Assumptions } from "./assumptions/assumption.ts";
+import { neonAssumptions } from "./assumptions/neon.ts";
+import { planetscaleAssumptions } from "./assumptions/planetscale.ts";
+import { POSTGRES_ASSUMPTIONS } from "./assumptions/postgres.ts";
+
+/** One connector to the database. */
+export interface Route {
+  readonly connector: Connector;
+  /** The same kind of connector to a local port, without the user's credentials. */
+  readonly toLocalPort: (port: number) => Connector;
+  readonly assumptions: Assumptions;
+}
+
+export interface Target {
+  /** For the row, which is meant to be published: it never contains the host. */
+  readonly service: string;
+  readonly isLocal: boolean;
+  readonly user: string;
+  readonly password: string;
+  readonly routes: readonly Route[];
+}
+
+/** Its message never quotes the URL. */
+export class UsageError extends Error {}
+
+const EXAMPLE = "a URL like postgres://user:password@host/database";
+
+const SERVICES: readonly (readonly [host: RegExp, name: string])[] = [
+  [NEON_HOST, "Neon"],
+  [PLANETSCALE_HOST, "PlanetScale Postgres"],
+  [/\.pooler\.supabase\.com$/i, "Supabase with Supavisor"],
+  [/\.supabase\.co$/i, "Supabase"],
+  [/\.proxy-.*\.rds\.amazonaws\.com$/i, "RDS Proxy"],
+  [/\.rds\.amazonaws\.com$/i, "RDS or Aurora"],
+  [/\.database\.azure\.com$/i, "Azure"],
+];
+
+/** `names` selects connectors; if it is empty, all that can reach the database are used. */
+export function readTarget(env: NodeJS.ProcessEnv, names: readonly string[]): Target {
+  const url = env["HOLDFAST_HOSTED_URL"]?.trim();
+  if (!url) throw new UsageError("HOLDFAST_HOSTED_URL is not set, so nothing was checked.");
+  const target = /^(?:mysql|https?):/i.test(url)
+    ? mysqlTarget(url)
+    : postgresTarget(url, env["HOLDFAST_HOSTED_SQL_URL"]);
+  const known = target.routes.map(({ connector }) => connector.name);
+  if (names.some((name) => !known.includes(name))) {
+    throw new UsageError(`With this URL an argument can only be ${known.join(" or ")}.`);
+  }
+  const routes = target.routes.filter(({ connector }) =>
+    names.length === 0 || names.includes(connector.name)
+  );
+  refuseProblems(routes.flatMap(({ connector }) => connector.problems ?? []));
+  return { ...target, routes };
+}
+
+function refuseProblems(problems: readonly ConnectorProblem[]): void {
+  const lines = problems.map(({ path, value, allowed }) => {
+    const variable = path === "sqlUrl" ? "HOLDFAST_HOSTED_SQL_URL" : "HOLDFAST_HOSTED_URL";
+    return `${variable} is invalid (${path}: ${String(value)}). Expected: ${allowed}.`;
+  });
+  if (lines.length > 0) throw new UsageError(lines.join("\n"));
+}
+
+function mysqlTarget(url: string): Target {
+  const connector = planetscale(url);
+  refuseProblems(connector.problems);
+  const { protocol, hostname, username, password } = new URL(url);
+  const isLocal = isLoopback(hostname);
+  if (protocol === "http:" && !isLocal) {
+    throw new UsageError("HOLDFAST_HOSTED_URL would send its password unencrypted. Use mysql://.");
+  }
+  return {
+    service: PLANETSCALE_HOST.test(hostname) ? "PlanetScale" : "PlanetScale's API",
+    isLocal,
+    user: decodeURIComponent(username),
+    password: decodeURIComponent(password),
+    routes: [{
+      connector,
+      toLocalPort: (port) => planetscale(`http://nobody:none@127.0.0.1:${port}`),
+      assumptions: planetscaleAssumptions(url),
+    }],
+  };
+}
+
+function postgresTarget(url: string, sqlUrl: string | undefined): Target {
+  const problems: ConnectorProblem[] = [];
+  const parts = readConnectionString(url, EXAMPLE, problems);
+  refuseProblems(problems);
+  const { host, port, user, options, password = "" } = Object.fromEntries(parts ?? []);
+  // The driver's defaults would lead to a database that nobody has named.
+  if (!host || !user) {
+    throw new UsageError(`HOLDFAST_HOSTED_URL needs a host and a user: ${EXAMPLE}.`);
+  }
+  const routes: Route[] = [{
+    connector: postgres(url),
+    toLocalPort: (port) => postgres(`postgres://nobody:none@127.0.0.1:${port}/none`),
+    assumptions: POSTGRES_ASSUMPTIONS,
+  }];
+  if (sqlUrl || NEON_HOST.test(host) || PLANETSCALE_HOST.test(host)) {
+    routes.push(neonRoute(url, sqlUrl));
+  }
+  const name = SERVICES.find(([pattern]) => pattern.test(host))?.[1] ?? "PostgreSQL";
+  const isPooled = isPoolerAddress({ host, port: Number(port), options });
+  const isLocal = isLoopback(URL.parse(sqlUrl ?? "")?.hostname ?? host);
+  return { service: isPooled ? `${name}, pooled` : name, isLocal, user, password, routes };
+}
+
+function neonRoute(url: string, sqlUrl: string | undefined): Route {
+  const options = sqlUrl ? { url, sqlUrl } : { url };
+  return {
+    connector: neon(options),
+    toLocalPort: (port) =>
+      neon({
+        url: "postgres://nobody:none@127.0.0.1/none",
+        sqlUrl: `http://127.0.0.1:${port}/sql`,
+      }),
+    assumptions: neonAssumptions(options),
+  };
+}
