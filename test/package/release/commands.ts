@@ -11,6 +11,7 @@ export const IN_CI: Readonly<Record<string, string>> = {
   "npm run check": ".ci/run",
   "npm run test:all": ".ci/run",
   "npm run demo -- --serve": "test/package/examples/serve.test.ts",
+  "npm run test:hosted": "test/system/hosted/postgres.test.ts",
   "npm run dev": "test/system/workerd/wrangler.test.ts",
 };
 
