@@ -2,7 +2,11 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { ROOT } from "../../../scripts/step.ts";
+
+/** Saves each start the stripping of types. */
+const NODE_COMPILE_CACHE = join(ROOT, ".tmp", "hosted-compile-cache");
 
 export interface Ended {
   readonly code: number | null;
@@ -26,7 +30,12 @@ export function start(
   const [program = "", ...args] = command.split(" ");
   const child = spawn(program === "node" ? process.execPath : program, args, {
     cwd: ROOT,
-    env: { PATH: process.env["PATH"], npm_config_update_notifier: "false", ...env },
+    env: {
+      PATH: process.env["PATH"],
+      npm_config_update_notifier: "false",
+      NODE_COMPILE_CACHE,
+      ...env,
+    },
     detached: true,
   });
   let output = "";
