@@ -17,6 +17,8 @@ export interface Variable {
 
 /** The later file wins, as in Next.js, Vite and Bun. */
 const FILES = [".env", ".env.local"];
+/** Wrangler's file of secrets, in which it expands no `$NAME`. */
+export const DEV_VARS = ".dev.vars";
 const MAX_FILE_BYTES = 1_000_000;
 const MAX_REFERENCES = 100;
 const ASSIGNMENT =
@@ -29,12 +31,16 @@ export class EnvFiles {
   /** Why a file that exists was not read. */
   #unread: string | undefined;
 
-  constructor(folder: string = ".") {
-    for (const file of FILES) {
+  constructor(folder: string = ".", files: readonly string[] = FILES) {
+    for (const file of files) {
       for (const match of this.#read(folder, file).matchAll(ASSIGNMENT)) {
         const [, name = "", double, single, back, bare = ""] = match;
         const text = double ?? single ?? back ?? bare.replace(/(?:^|\s)#.*/, "").trim();
-        this.#entries.set(name, { text, file, isLiteral: single !== undefined });
+        this.#entries.set(name, {
+          text,
+          file,
+          isLiteral: single !== undefined || file === DEV_VARS,
+        });
       }
     }
   }

@@ -10,7 +10,7 @@ Checks PostgreSQL databases, or monitors and controls a client through its HTTP 
 
   doctor <url …>           check these PostgreSQL URLs and recommend changes; read-only.
                            A name such as DATABASE_URL (the default) stands for the URL in that
-                           variable of the environment, .env.local or .env
+                           variable of the environment, .env.local, .env or .dev.vars
 
   status                   show the endpoints, their health and the last changes of state
   watch                    show status and events live, and reconnect if needed; ends with Ctrl-C.

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { EnvFiles } from "../env-files.ts";
+import { DEV_VARS, EnvFiles } from "../env-files.ts";
 import { EXIT, type ExitCode, usageError } from "../exit-code.ts";
 import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
 import { escapeControls } from "../text.ts";
@@ -95,10 +95,10 @@ function urlsOf(
   let sources: Record<string, string> | undefined;
   const urls = (args.urls.length === 0 ? ["DATABASE_URL"] : args.urls).map((given) => {
     if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
-    const found = (files ??= new EnvFiles()).get(given);
+    const found = (files ??= new EnvFiles()).get(given) ?? new EnvFiles(".", [DEV_VARS]).get(given);
     if (found === undefined) {
       throw usageError(
-        `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local or .env of this folder`,
+        `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local, .env or .dev.vars of this folder`,
       );
     }
     if (found.source !== undefined) (sources ??= {})[given] = found.source;

@@ -56,6 +56,19 @@ test("doctor prefers the environment to .env.local to .env, and says which it us
   for (const name of "abc") expect(stdout).toContain(`${address}/${name}`);
 });
 
+test("doctor reads .dev.vars last, and expands nothing in it", async () => {
+  const url = `postgres://app:secret@127.0.0.1:${await freePort()}/`;
+  const literal = url.replace("secret", "${UNSET}");
+  const folder = folderWith({ ".env": `A=${url}a`, ".dev.vars": `A=no\nB="${literal}b"` });
+  const { stderr } = await start(["doctor", "A", "B"], {}, folder).ended;
+  expect(stderr).toBe("Using A from .env\nUsing B from .dev.vars\n");
+});
+
+test("the API's token is not taken from .dev.vars", () => {
+  const folder = folderWith({ ".dev.vars": "HOLDFAST_TOKEN=local" });
+  expect(new EnvFiles(folder).get("HOLDFAST_TOKEN")).toBeUndefined();
+});
+
 test("only a command that reads takes the API from .env, and never with another token", async () => {
   const tokens: unknown[] = [];
   const api = await served({
