@@ -45,6 +45,7 @@ import type { AbandonedStatement } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
 import { closeGracefully, freeChunk, setReading } from "./socket.ts";
 import { INTERNAL_QUERY, type Step } from "./step.ts";
+import { WorkerSocket } from "./worker-socket.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 import { MAX_REPORT_BYTES } from "./limits.ts";
 
@@ -164,6 +165,7 @@ export class Pipeline {
     socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
     socket.on("end", closed).on("close", closed);
     socket.on("data", this.#read.bind(this));
+    if (socket instanceof WorkerSocket) socket.isIdle = () => this.last === undefined;
   }
 
   /** The number of the transaction that the next request runs in, or begins. */
@@ -207,7 +209,7 @@ export class Pipeline {
     const { socket: statementSocket, cancel } = this.parts;
     const failure = reason ?? connectionFailure("CONNECTION_DESTROYED", this.#phase);
     const isRunning = this.#request !== undefined && this.state === "open" &&
-      this.writes.size === 0;
+      this.writes.size === 0 && !this.#isUnsent;
     if (!isRunning || key === undefined) return this.end(failure);
     let synced = this.#request;
     while (synced?.sharesSync === true) synced = synced.follower;
@@ -262,7 +264,12 @@ export class Pipeline {
     return transfer?.kind === "copy" ? transfer.handler as CopyHandler : undefined;
   }
 
+  get #isUnsent(): boolean {
+    return (this.parts.socket as { isHoldingBack?: boolean }).isHoldingBack === true;
+  }
+
   get #phase(): FailurePhase {
+    if (this.#isUnsent) return "connecting";
     if (this.state === "startup" || this.#request === undefined) return "connecting";
     return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
   }

@@ -29,7 +29,11 @@ const ALPN = "postgresql";
  * second argument, that is the number of valid bytes in the chunk. Listeners must not keep a chunk, because it is
  * overwritten or freed.
  */
-export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
+export async function openSocket(
+  address: Address,
+  deadline: ConnectDeadline,
+  isRepeated = false,
+): Promise<Socket> {
   const socket = address.dial?.() ?? dialInWorker(address) ?? dial(address);
   let isConnected = false;
   deadline.onProgress();
@@ -38,19 +42,24 @@ export async function openSocket(address: Address, deadline: ConnectDeadline): P
   try {
     await next(socket, "connect", deadline);
     deadline.isReached = isConnected = true;
+    if (!isRepeated && !(socket instanceof WorkerSocket) && failedAddresses.delete(address)) {
+      socket.destroy();
+      return await openSocket(address, deadline);
+    }
     return address.tls.on ? await secure(socket, address.tls, deadline) : socket;
   } catch (error) {
     socket.destroy();
     const isUnexplained = !isConnected && socketFailure(error).code === undefined;
     if (!(isUnexplained && socket instanceof WorkerSocket)) throw error;
     failedAddresses.add(address);
-    return await openSocket(address, deadline);
+    return await openSocket(address, deadline, true);
   }
 }
 
 /**
  * Only `node:net` learns from workerd why a connect failed, and failover needs `ECONNREFUSED`. So an address uses
- * `node:net` from its first failed connect on, which is made again.
+ * `node:net` from a failed connect, which is made again, until a later one succeeds. That is made again too, because only
+ * a `WorkerSocket` works in a critical section.
  */
 const failedAddresses = new WeakSet<Address>();
 
@@ -58,10 +67,18 @@ const failedAddresses = new WeakSet<Address>();
 function dialInWorker(address: Address): Socket | undefined {
   const { host, port, tls } = address;
   if (!isWorkerd || failedAddresses.has(address) || host.startsWith("/")) return undefined;
-  if (tls.on && Object.keys(tls.own).length > 0) return undefined;
+  if (tls.on && !Object.entries(tls.own).every((option) => changesNothing(option, host))) {
+    return undefined;
+  }
   // An import would have to be marked as external in every bundler.
   const connect = builtinModule<NativeSockets>("cloudflare:sockets")?.connect;
   return connect && new WorkerSocket(connect, host, port) as unknown as Socket;
+}
+
+/** workerd ignores `ca`, and always verifies the certificate for the host. */
+function changesNothing([name, value]: [string, unknown], host: string): boolean {
+  if (name === "servername") return value === host;
+  return name === "ca" || (name === "rejectUnauthorized" && value === true);
 }
 
 function dial({ host, port, keepAliveMs, tls }: Address): Socket {
