@@ -218,7 +218,7 @@ export function raiseDefaultPoolMax(client: ClientState, max: number): void {
   client.raisedPoolMax = max;
   for (const endpoint of client.endpoints.values()) {
     if (!endpoint.pool.limits.isMaxDefault) continue;
-    endpoint.pool.raiseMax(max);
+    endpoint.pool.setMax(max);
     const { serviceTimes } = endpoint;
     serviceTimes.limits = { ...serviceTimes.limits, max };
     endpoint.limit = fullLimit(serviceTimes.limits);

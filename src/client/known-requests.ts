@@ -11,13 +11,18 @@
 
 import type { WaitUntil } from "../pool/state.ts";
 import type { ClientState } from "./client-state.ts";
+import { HEARTBEAT_MS } from "./heartbeat.ts";
 import { RequestScope, type ScopeList } from "./request-scope.ts";
 
-/** How many scopes are asked at most: each "no" is an exception of the runtime, some 20 µs (our choice). */
-const MAX_RECENT = 64;
-/** No runtime says when a request has ended. A scope with connections reports this often that it has not. */
-const HEARTBEAT_MS = 250;
+/**
+ * How many scopes are asked at most: each "no" is an exception of the runtime, some 20 µs. Asking all long ones takes about
+ * as long as the login that it saves (our choice).
+ */
+const MAX_SHORT = 64;
+export const MAX_LONG = 512;
 const EXPIRES_MS = 2 * HEARTBEAT_MS;
+/** In a busy isolate all beats are late. Up to this delay, a long request expires only if later ones beat (our choice). */
+const MAX_DELAY_MS = 4_000;
 
 interface Entry {
   readonly scope: RequestScope;
@@ -31,9 +36,10 @@ export class KnownRequests implements ScopeList {
   readonly #client: ClientState;
   readonly #byContext = new WeakMap<object, RequestScope>();
   readonly #withContext = new WeakSet<RequestScope>();
-  readonly #beating = new WeakSet<RequestScope>();
   /** The one that was used last is first. */
   #recent: Entry[] = [];
+  /** When the scope of the latest beat was seen before that beat. */
+  #beatenUpTo = -Infinity;
 
   constructor(client: ClientState) {
     this.#client = client;
@@ -53,51 +59,56 @@ export class KnownRequests implements ScopeList {
   /** The same, or a new one. Throws a `UsageError` outside of any request. */
   open(waitUntil?: WaitUntil, context?: object): RequestScope {
     const { runtime } = this.#client;
-    const scope = this.find(context) ?? new RequestScope(this.#client, runtime.waitUntil, this);
+    const list = runtime.here === undefined ? undefined : this;
+    const scope = this.find(context) ?? new RequestScope(this.#client, runtime.waitUntil, list);
     if (waitUntil !== undefined) scope.waitUntil = waitUntil;
-    if (context !== undefined && runtime.here !== undefined) {
+    if (context !== undefined && list !== undefined) {
       this.#byContext.set(context, scope);
       this.#withContext.add(scope);
     }
-    this.used(scope);
+    list?.used(scope);
     return scope;
   }
 
   used(scope: RequestScope): void {
-    const { clock, here } = this.#client.runtime;
-    if (here === undefined) return;
+    const { clock } = this.#client.runtime;
     const index = this.#recent.findIndex((entry) => entry.scope === scope);
     const [before] = index < 0 ? [] : this.#recent.splice(index, 1);
-    if (!this.#makeRoom()) this.#recent.pop();
+    if (before === undefined) this.#makeRoom();
     this.#recent.unshift({ scope, seenAt: clock.now(), isLong: before?.isLong === true });
-    if (this.#beating.has(scope)) return;
-    this.#beating.add(scope);
-    clock.background(HEARTBEAT_MS, () => this.#beat(scope));
+    scope.heartbeat?.schedule();
   }
 
-  #beat(scope: RequestScope): void {
-    if (!scope.hasConnections) return void this.#beating.delete(scope);
-    const { clock } = this.#client.runtime;
+  beat(scope: RequestScope): void {
+    if (!scope.hasConnections) return;
+    const seenAt = this.#client.runtime.clock.now();
     this.#expire();
-    const now: Entry = { scope, seenAt: clock.now(), isLong: true };
     const entry = this.#recent.find((one) => one.scope === scope);
-    if (entry !== undefined) Object.assign(entry, now);
-    else if (this.#makeRoom()) this.#recent.push(now);
+    if (entry !== undefined) {
+      this.#beatenUpTo = entry.seenAt;
+      entry.seenAt = seenAt;
+      entry.isLong ||= this.#longCount < MAX_LONG;
+    } else if (this.#longCount < MAX_LONG) this.#recent.push({ scope, seenAt, isLong: true });
     // Its request would not find these connections again.
     else if (!this.#withContext.has(scope)) scope.closeIdle();
-    clock.background(HEARTBEAT_MS, () => this.#beat(scope));
+    scope.heartbeat?.schedule();
+  }
+
+  get #longCount(): number {
+    return this.#recent.filter(({ isLong }) => isLong).length;
   }
 
   #expire(): void {
-    const expired = this.#client.runtime.clock.now() - EXPIRES_MS;
-    this.#recent = this.#recent.filter(({ scope, seenAt }) => seenAt > expired && !scope.isClosing);
+    const now = this.#client.runtime.clock.now();
+    const delayed = Math.max(this.#beatenUpTo, now - MAX_DELAY_MS);
+    this.#recent = this.#recent.filter(({ scope, seenAt, isLong }) =>
+      seenAt + EXPIRES_MS > (isLong ? delayed : now) && !scope.isClosing
+    );
   }
 
-  /** Drops the oldest short request from a full list; `false`: it is full of long ones. */
-  #makeRoom(): boolean {
-    if (this.#recent.length < MAX_RECENT) return true;
-    const index = this.#recent.findLastIndex(({ isLong }) => !isLong);
-    if (index >= 0) this.#recent.splice(index, 1);
-    return index >= 0;
+  /** Drops the oldest short request, if there are too many. */
+  #makeRoom(): void {
+    if (this.#recent.length - this.#longCount < MAX_SHORT) return;
+    this.#recent.splice(this.#recent.findLastIndex(({ isLong }) => !isLong), 1);
   }
 }

@@ -10,6 +10,7 @@ import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "../pool/pool.ts";
 import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.ts";
+import { Heartbeat } from "./heartbeat.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
@@ -24,6 +25,8 @@ const POLL_MS = 5;
 export interface ScopeList {
   /** The scope's request is running, and may make a call next. */
   used(scope: RequestScope): void;
+  /** The scope's request has not ended. */
+  beat(scope: RequestScope): void;
 }
 
 /** The scope of one request, which all its sessions share. */
@@ -35,6 +38,8 @@ export class RequestScope implements IoScope {
   /** Whether its request is the running one. */
   declare readonly isHere: () => boolean;
   declare waitUntil: WaitUntil | undefined;
+  /** Only a scope that later calls can find has one. */
+  readonly heartbeat: Heartbeat | undefined;
   subscriptions: Subscriptions | undefined;
   isClosing = false;
   readonly #pools = new Map<EndpointState, RequestPool>();
@@ -48,6 +53,7 @@ export class RequestScope implements IoScope {
     this.client = client;
     this.waitUntil = waitUntil;
     this.#list = list;
+    this.heartbeat = list && new Heartbeat(client.runtime.clock, () => list.beat(this));
     this.isHere = requestCheck(client.runtime);
   }
 
@@ -158,6 +164,8 @@ export class RequestScope implements IoScope {
         offset: random(),
         counts: endpoint.pool.counts,
         waitUntil: (work) => keepAlive(this.waitUntil, work),
+        max: () => endpoint.serviceTimes.limits.max,
+        sections: this.heartbeat,
         onRelease: () => this.#list?.used(this),
       },
       limits,

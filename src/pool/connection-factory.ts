@@ -92,7 +92,7 @@ export class ConnectionFactory {
   openOne(because: "minimum" | "first need"): Promise<void> | undefined {
     const { leases, clock } = this.#host;
     if (because === "minimum" && leases.size === 0) return undefined;
-    return this.#mayOpenSpare(clock.now()) ? this.#connect(because) : undefined;
+    return this.#mayOpenSpare(clock.now()) ? this.connect(because) : undefined;
   }
 
   #mayOpenSpare(now: number): boolean {
@@ -125,7 +125,7 @@ export class ConnectionFactory {
     if (now < dueAt) return this.#growLater(now, dueAt);
     // The pools of other requests wait for this login.
     pause.until = now + this.#pauseMs(pause.count, FULL_PAUSES);
-    void this.#connect();
+    void this.connect();
   }
 
   #growNow(): void {
@@ -144,13 +144,13 @@ export class ConnectionFactory {
         isWarm ? limits : this.#coldLimits,
         (place) => this.#waitLeftMs(place, now) <= 0,
       );
-      for (let n = wanted; n > 0; n--) void this.#connect();
+      for (let n = wanted; n > 0; n--) void this.connect();
       // After a refusal a connect is tried although no caller waits. So it is known whether new connections can be opened
       // before they are needed, and before the open ones may be closed.
       const isTestWorthIt = counts.refusal !== undefined && !counts.isFull && keeps &&
         earlyReads === undefined && leases.size > 0 && permits.connecting === 0;
       if (wanted === 0 && !isForCallers && isTestWorthIt) {
-        void this.#connect("callers waited");
+        void this.connect("callers waited");
       }
     }
     if (permits.waiting > permits.connecting && mayGrow(permits, limits)) {
@@ -177,7 +177,7 @@ export class ConnectionFactory {
     if (this.#host.earlyReads !== undefined && permits.waiting === 0) return;
     if (permits.connecting > 0 || !this.#mayOpenSpare(now)) return;
     this.#waitedMs = Infinity;
-    void this.#connect("callers waited");
+    void this.connect("callers waited");
   }
 
   /**
@@ -232,7 +232,8 @@ export class ConnectionFactory {
     return leases.size === 0 ? "first need" : "callers waited";
   }
 
-  async #connect(because = this.#reason()): Promise<void> {
+  /** Opens one connection, whatever the limits are. Never rejects. */
+  async connect(because: ConnectReason = this.#reason()): Promise<void> {
     const host = this.#host;
     const { clock, permits, generation, counts } = host;
     const cancelled = this.#cancelled;

@@ -147,6 +147,13 @@ export class IdleConnections {
     });
   }
 
+  /** A timer keeps a Durable Object from hibernating. */
+  unwatchIfEmpty(): void {
+    if (this.#leases.length > 0 || this.#host.limits.min > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
   stop(): void {
     this.#timer?.cancel();
     cancelAll(this.#validations);

@@ -148,6 +148,13 @@ export class Pool implements PoolParts {
     return this.size < size ? this.#factory.openOne(because) : undefined;
   }
 
+  /** Opens a connection for the callers that wait, however many connects are under way. */
+  protected connectNow(): void {
+    if (this.permits.waiting > 0 && this.size < this.permits.most) {
+      void this.#factory.connect("callers waited");
+    }
+  }
+
   get hasIdle(): boolean {
     return this.#idle.newest?.connection.usable === true;
   }
@@ -266,8 +273,8 @@ export class Pool implements PoolParts {
     this.#idle.unref();
   }
 
-  /** Raises the limit of connections. */
-  raiseMax(max: number): void {
+  /** Sets the limit of connections. Those that are open stay so. */
+  setMax(max: number): void {
     this.permits.most = max;
     this.allow(max);
   }
@@ -296,6 +303,7 @@ export class Pool implements PoolParts {
   closeIdleOnes(because: CloseReason = "idle"): void {
     this.#sessions?.clear();
     this.#idle.clear(because, () => true);
+    this.#idle.unwatchIfEmpty();
   }
 
   /**

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { CriticalSections } from "../async/critical-sections.ts";
 import type { Connector } from "../ports/connector.ts";
 import { EarlyReads } from "./early-reads.ts";
 import type { Lease, Waiter } from "./lease.ts";
@@ -13,8 +14,9 @@ import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import type { PoolEndpoint, WaitUntil } from "./state.ts";
 
 /**
- * The most connections for each session of a request to one endpoint: postgres.js opens as many on Workers (3.4.8,
- * commit 94b7170). Cloudflare limits only pending connects, and queues those beyond six itself
+ * The most connections for each session of a request to one endpoint, beside the pinned ones: postgres.js opens as many
+ * on Workers (3.4.8, commit 94b7170).
+ * Cloudflare limits only pending connects, and queues those beyond six itself
  * (developers.cloudflare.com/workers/platform/limits, "simultaneous open connections").
  */
 export const MAX_CONNECTIONS_PER_ENDPOINT = 3;
@@ -23,6 +25,9 @@ export const MAX_CONNECTIONS_PER_ENDPOINT = 3;
 export interface RequestPoolEnvironment extends PoolEnvironment {
   readonly endpoint: PoolEndpoint;
   readonly waitUntil: WaitUntil;
+  /** The endpoint's `pool.max`. */
+  readonly max: () => number;
+  readonly sections: CriticalSections | undefined;
   /** A statement or a transaction has ended, and its caller goes on. */
   readonly onRelease: () => void;
 }
@@ -34,6 +39,9 @@ export class RequestPool extends Pool {
   readonly #environment: RequestPoolEnvironment;
   #connector: Connector;
   #generation: number;
+  #maxUnpinned = 0;
+  /** During a critical section: the callers from before it, which have left the queue. */
+  #suspended: Set<Waiter> | undefined;
 
   constructor(environment: RequestPoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     const { endpoint } = environment;
@@ -50,10 +58,11 @@ export class RequestPool extends Pool {
 
   /**
    * Applies what other requests have found out: the endpoint has another role, or another client.
-   * The limit of connections rises to `max`.
+   * The limit of connections that are not pinned rises to `max`.
    */
   follow(max: number): void {
-    if (max > this.permits.most) this.raiseMax(max);
+    this.#maxUnpinned = Math.max(this.#maxUnpinned, max);
+    this.#updateMax();
     const { connector, pool } = this.#environment.endpoint;
     if (this.#connector === connector && this.#generation === pool.generation) return;
     this.#generation = pool.generation;
@@ -62,7 +71,20 @@ export class RequestPool extends Pool {
     this.rebuild(connector);
   }
 
+  override acquire(waiter: Waiter, now: number): Lease | undefined {
+    const lease = super.acquire(waiter, now);
+    if (lease === undefined) this.#watchForSection(waiter);
+    this.#updateMax();
+    return lease;
+  }
+
+  override makeAvailable(lease: Lease, now: number): void {
+    super.makeAvailable(lease, now);
+    this.#updateMax();
+  }
+
   override forget(waiter: Waiter): void {
+    this.#suspended?.delete(waiter);
     this.earlyReads.waiters.delete(waiter);
     super.forget(waiter);
   }
@@ -75,5 +97,41 @@ export class RequestPool extends Pool {
     this.earlyReads.abandon(lease.connection);
     super.release(lease, reuse, now);
     this.#environment.onRelease();
+  }
+
+  /** The code that has pinned a connection may wait for another call. In a critical section, any connection may be held up. */
+  #updateMax(): void {
+    let wanted = this.#suspended === undefined ? this.#maxUnpinned : Infinity;
+    for (const { holder } of this.leases) {
+      if (holder?.operation?.pinnedConnection !== undefined) wanted++;
+    }
+    const max = Math.min(wanted, this.#environment.max());
+    if (max !== this.permits.most) this.setMax(max);
+  }
+
+  /** A caller in a critical section would wait in vain for the statements and connects from before it. */
+  #watchForSection(waiter: Waiter): void {
+    const { sections } = this.#environment;
+    sections?.ifInside(() => {
+      const { size } = this;
+      if (this.#suspended === undefined) this.#suspendBefore(waiter, sections);
+      if (this.size === size) this.connectNow();
+    });
+  }
+
+  /** With a connection of the section, the earlier callers would go on inside it. */
+  #suspendBefore(first: Waiter, sections: CriticalSections): void {
+    const queued = this.waiters.clear();
+    const earlier = queued.slice(0, Math.max(0, queued.indexOf(first)));
+    const suspended = new Set(earlier.filter(({ waitsSince }) => waitsSince <= first.waitsSince));
+    for (const waiter of queued) if (!suspended.has(waiter)) this.waiters.add(waiter);
+    this.permits.waiting -= suspended.size;
+    this.#suspended = suspended;
+    this.#updateMax();
+    sections.afterwards(() => {
+      this.#suspended = undefined;
+      this.#updateMax();
+      for (const waiter of suspended) this.requeue(waiter);
+    });
   }
 }

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { KnownRequests, MAX_LONG } from "../../../src/client/known-requests.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { caught, server } from "../../support/stage/mod.ts";
@@ -55,17 +56,22 @@ describe("a client at module scope, with request-scoped I/O", () => {
     expect(a.connects).toBe(101);
   });
 
-  test("connections stay bounded with more long requests than the client can track", async () => {
+  test("a long request beyond the limit keeps no idle connection", () => {
+    const requests = new KnownRequests({ runtime: place.runtime } as never);
+    let closed = 0;
+    for (let n = 0; n < MAX_LONG + 3; n++) {
+      requests.beat({ hasConnections: true, closeIdle: () => closed++ } as never);
+    }
+    expect(closed).toBe(3);
+  });
+
+  test("140 Durable Objects keep one connection each", async () => {
     const { db, a } = requestStage(place, { readPreference: "primary" });
-    let most = 0;
-    await many(70, async () => {
-      for (let n = 0; n < 8; n++) {
-        await db.execute(INSERT);
-        most = Math.max(most, a.open);
-        await pause(1_000);
-      }
+    await many(1, () => db.execute(INSERT));
+    await many(140, async () => {
+      for (let n = 0; n < 2; n++) await db.execute(INSERT).then(() => pause(1_000));
     });
-    expect(most).toBeLessThanOrEqual(80);
+    expect(a.connects).toBe(141);
   });
 
   test("concurrent calls succeed if the runtime cannot identify the current request", async () => {

@@ -39,6 +39,7 @@ interface DurableObjectState {
 interface DurableObjectStorage {
   get<T>(key: string): Promise<T | undefined>;
   put(key: string, value: unknown): Promise<void>;
+  transaction<T>(work: () => Promise<T>): Promise<T>;
   getAlarm(): Promise<number | null>;
   setAlarm(at: number): Promise<void>;
   deleteAlarm(): Promise<void>;

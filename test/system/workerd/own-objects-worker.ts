@@ -1,0 +1,245 @@
+/** An application's own Durable Object, which runs the scenario that the path names. */
+
+import { DurableObject, env } from "cloudflare:workers";
+import { Client, Pool } from "../../../adapters/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import type { Holdfast } from "../../../mod.ts";
+
+/** The body of a request. */
+export interface Order {
+  readonly urls: readonly string[];
+  readonly tls?: "disable" | "verify-full" | { rejectUnauthorized: true };
+  readonly options?: object;
+  readonly section?: "blockConcurrencyWhile" | "storage.transaction";
+  readonly count?: number;
+}
+
+interface Scene {
+  readonly db: Holdfast;
+  /** A second client, with other connections. */
+  readonly admin: Holdfast;
+  readonly count: number;
+  readonly section: <T>(work: () => Promise<T>) => Promise<T>;
+}
+
+const rooms = env["Room"] as DurableObjectNamespace<Room>;
+const shared = connect(env["URL"] as string);
+
+const write = async (db: Pick<Holdfast, "query">): Promise<unknown> =>
+  (await db.query("insert into seats values ($1) returning n", [1])).rows.length;
+const backend = async (db: Pick<Holdfast, "query">): Promise<unknown> =>
+  (await db.query("select pg_backend_pid() as pid")).rows[0]?.["pid"];
+const times = <T>(count: number, work: (index: number) => Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from({ length: count }, (_, index) => work(index)));
+/** Lets the timers fire that are due within that time. */
+const pass = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+async function terminate(admin: Holdfast, pid: unknown): Promise<void> {
+  await admin.query("select pg_terminate_backend($1)", [pid]);
+  await untilGone(admin, pid);
+}
+
+async function untilGone(admin: Holdfast, pid: unknown): Promise<void> {
+  const text = "select from pg_stat_activity where pid = $1";
+  while ((await admin.query(text, [pid])).rows.length !== 0) await pass(5);
+}
+
+async function everyKind(db: Holdfast): Promise<unknown[]> {
+  let streamed = 0;
+  for await (const _ of db.stream("select generate_series(1, 20000)")) streamed++;
+  return [await write(db), await db.transaction(write), await db.reserve(write), streamed];
+}
+
+/** The delays of the timers that `work` leaves behind. */
+async function timersAfter(work: () => Promise<unknown>): Promise<number[]> {
+  const { setTimeout: set, clearTimeout: clear } = globalThis;
+  const pending = new Map<number, number>();
+  Object.assign(globalThis, {
+    setTimeout(wake: () => void, ms: number) {
+      const timer = set(() => {
+        pending.delete(Number(timer));
+        wake();
+      }, ms);
+      pending.set(Number(timer), ms);
+      return timer;
+    },
+    clearTimeout(timer: number) {
+      pending.delete(Number(timer));
+      clear(timer);
+    },
+  });
+  try {
+    await work();
+    await pass(1_000);
+    return [...pending.values()];
+  } finally {
+    Object.assign(globalThis, { setTimeout: set, clearTimeout: clear });
+  }
+}
+
+const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
+  async everyKind({ db, section }) {
+    await backend(db);
+    const atOnce = await section(() => everyKind(db));
+    const outside = await everyKind(db);
+    await pass(5);
+    return [atOnce, outside, await section(() => everyKind(db))];
+  },
+
+  async oneConnection({ db, admin, section }) {
+    const backends = new Set([await section(() => backend(db)), await backend(db)]);
+    await pass(5);
+    backends.add(await section(() => backend(db)));
+    await pass(5);
+    await db.close();
+    for (const pid of backends) await untilGone(admin, pid);
+    return backends.size;
+  },
+
+  openTransaction: ({ db, section }) =>
+    db.transaction(async (tx) => [await write(tx), await section(() => write(tx))]),
+
+  async inFlight({ db, section, count }) {
+    let finished = 0;
+    await write(db);
+    const others = times(count, () => db.query("select pg_sleep(0.05)").then(() => finished++));
+    await pass(20);
+    const inside = await section(async () => {
+      const before = finished;
+      const written = [await write(db), await db.transaction(() => write(db))];
+      return { written, finished: finished - before };
+    });
+    return { ...inside, others: (await others).length };
+  },
+
+  async loggingIn({ db, section, count }) {
+    const others = times(count, () => write(db));
+    return [await section(() => write(db)), (await others).length];
+  },
+
+  async terminated({ db, admin, section }) {
+    await terminate(admin, await backend(db));
+    const written = [await write(db)];
+    await terminate(admin, await backend(db));
+    written.push(await section(() => write(db)));
+    for (const wasIdle of [false, true]) {
+      const pid = await backend(db);
+      if (wasIdle) await pass(5);
+      written.push(await section(() => terminate(admin, pid).then(() => write(db))));
+    }
+    return written;
+  },
+
+  async timeout({ db, section }) {
+    await write(db);
+    return await section(async () => {
+      const slow = db.query("select pg_sleep(20)", [], { timeoutMs: 600 });
+      return [await slow.catch(({ code }: { code: string }) => code), await write(db)];
+    });
+  },
+
+  async listen({ db, section }) {
+    const first = Promise.withResolvers(), second = Promise.withResolvers();
+    await db.listen("first", first.resolve);
+    await section(async () => {
+      await db.listen("second", second.resolve);
+      await db.query("notify first");
+    });
+    await first.promise;
+    await db.query("notify second");
+    await second.promise;
+    return "received";
+  },
+
+  async pg({ section }) {
+    const pool = new Pool({ connectionString: env["URL"] as string });
+    const insert = async () => (await pool.query("insert into seats values (1)")).rowCount;
+    const written = [await insert(), await section(insert), await insert()];
+    await section(async () => {
+      const client = new Client(env["URL"] as string);
+      await client.connect();
+      await client.query("insert into seats values (1)");
+      await client.end();
+    });
+    await pool.end();
+    return written;
+  },
+
+  async nested({ db, count }) {
+    await times(count, () => db.transaction((tx) => write(tx).then(() => write(db))));
+    await db.close();
+    await times(count, () => db.reserve((own) => write(own).then(() => write(db))));
+    await db.close();
+    await times(count, async () => {
+      for await (const _ of db.stream("select generate_series(1, 1e6)")) return await write(db);
+      return undefined;
+    });
+    await db.close();
+    return new Set(await times(10, () => backend(db))).size;
+  },
+
+  transactions: async ({ db, count }) =>
+    new Set(await times(count, () => db.transaction((tx) => pass(30).then(() => backend(tx)))))
+      .size,
+
+  slowReads: async ({ db }) =>
+    new Set(
+      await times(6, async () => {
+        const { rows } = await db.query("select pg_backend_pid() as pid, pg_sleep(0.6)");
+        return rows[0]?.["pid"];
+      }),
+    ).size,
+
+  close: ({ db }) => timersAfter(() => everyKind(db).then(() => db.close())),
+  endPool: (scene) => timersAfter(async () => await scenarios["pg"]?.(scene)),
+
+  async manyObjects({ count }) {
+    const visit = () => times(count, (index) => rooms.getByName(`many ${index}`).backend());
+    const first = await visit();
+    await pass(300);
+    return new Set([...first, ...await visit(), ...await visit()]).size;
+  },
+
+  async shared({ section }) {
+    await shared.query("select 1", [], { timeoutMs: 2_000 });
+    return await section(() => write(shared));
+  },
+
+  migrated: () => rooms.getByName("migrated").backend().then((pid) => typeof pid),
+};
+
+export class Room extends DurableObject {
+  constructor(ctx: DurableObjectState, bindings: unknown) {
+    super(ctx, bindings);
+    if (ctx.id.name === "migrated") void ctx.blockConcurrencyWhile(() => everyKind(shared));
+  }
+
+  backend(): Promise<unknown> {
+    return backend(shared);
+  }
+
+  async run(
+    name: string,
+    { urls, tls = "disable", options, section, count = 1 }: Order,
+  ): Promise<unknown> {
+    await using db = connect(urls.map((url) => postgres({ url, tls })), options);
+    await using admin = connect(env["URL"] as string);
+    return await scenarios[name]?.({
+      db,
+      admin,
+      count,
+      section: (work) =>
+        section === "storage.transaction"
+          ? this.ctx.storage.transaction(work)
+          : this.ctx.blockConcurrencyWhile(work),
+    });
+  }
+}
+
+export default {
+  async fetch(request: Request): Promise<Response> {
+    const name = new URL(request.url).pathname.slice(1);
+    const room = rooms.getByName(crypto.randomUUID());
+    return Response.json(await room.run(name, await request.json() as Order).catch(String));
+  },
+};

@@ -1,0 +1,140 @@
+/** A client in an application's own Durable Objects. */
+
+// Needs its own process: miniflare reads the trusted certificates when it is loaded.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { startEncrypted } from "../../package/guide/encrypted.ts";
+import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { CERTIFICATE, KEY } from "./certificate.ts";
+import type { Order } from "./own-objects-worker.ts";
+import type { Workerd } from "./workerd.ts";
+
+const missing = whyNoCluster();
+if (missing) console.error(missing);
+
+const EVERY_KIND = [1, 1, 1, 20_000];
+
+describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-trust-"));
+  let cluster: Cluster;
+  let place: Workerd;
+  beforeAll(async () => {
+    writeFileSync(join(folder, "trusted.pem"), CERTIFICATE);
+    process.env["NODE_EXTRA_CA_CERTS"] = join(folder, "trusted.pem");
+    cluster = await startEncrypted(1, { certificate: CERTIFICATE, key: KEY });
+    await cluster.primary.query("create table seats (n int)");
+  });
+  beforeEach(async () => {
+    const { startWorkerd } = await import("./workerd.ts");
+    place = await startWorkerd({
+      entry: new URL("own-objects-worker.ts", import.meta.url),
+      objects: ["Room"],
+      bindings: { URL: cluster.primary.url() },
+    });
+  });
+  afterEach(() => place?.dispose());
+  afterAll(async () => {
+    await cluster?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  async function run(name: string, order: Partial<Order> = {}): Promise<unknown> {
+    const body = JSON.stringify({ urls: [cluster.primary.url()], ...order });
+    const result: unknown = await (await place.fetch(`/${name}`, { method: "POST", body })).json();
+    expect(place.takeLogs()).toEqual([]);
+    return result;
+  }
+
+  const withReplica = (): Partial<Order> => ({
+    urls: cluster.nodes.map((node) => node.url()),
+    options: { readPreference: "secondaryPreferred" },
+  });
+
+  describe.each<Partial<Order>>([
+    { section: "blockConcurrencyWhile", tls: "disable" },
+    { section: "storage.transaction", tls: "verify-full" },
+  ])("$section, with tls: $tls", (order) => {
+    test("every kind of call completes", async () => {
+      expect(await run("everyKind", order)).toEqual([EVERY_KIND, EVERY_KIND, EVERY_KIND]);
+    });
+
+    test("one connection serves inside and outside, and closes", async () => {
+      expect(await run("oneConnection", order)).toBe(1);
+    });
+
+    test("a transaction that began before goes on", async () => {
+      expect(await run("openTransaction", order)).toEqual([1, 1]);
+    });
+
+    test.each([1, 10])("%i calls in flight wait for the section's calls", async (count) => {
+      expect(await run("inFlight", { ...order, count }))
+        .toEqual({ written: [1, 1], finished: 0, others: count });
+    });
+
+    test.each([1, 5])("a write completes while %i calls wait for a login", async (count) => {
+      expect(await run("loggingIn", { ...order, count })).toEqual([1, count]);
+    });
+
+    test("an idle connection that the server has closed fails no write", async () => {
+      await cluster.primary.query("truncate seats");
+      expect(await run("terminated", order)).toEqual([1, 1, 1, 1]);
+      expect(await cluster.primary.query("select from seats")).toHaveLength(4);
+    });
+
+    test("a timeout ends a call", async () => {
+      expect(await run("timeout", order)).toEqual(["DEADLINE", 1]);
+    });
+
+    test("listen() goes on receiving", async () => {
+      expect(await run("listen", order)).toBe("received");
+    });
+
+    test("holdfast/pg writes", async () => {
+      expect(await run("pg", order)).toEqual([1, 1, 1]);
+    });
+  });
+
+  test("a critical section completes with a replica", async () => {
+    expect(await run("everyKind", withReplica())).toEqual([EVERY_KIND, EVERY_KIND, EVERY_KIND]);
+  });
+
+  test("the constructor's connection serves later calls", async () => {
+    expect(await run("migrated")).toBe("number");
+  });
+
+  test("pinned connections leave three to other calls, and no more afterwards", async () => {
+    expect(await run("nested", { count: 9 })).toBeLessThanOrEqual(3);
+  });
+
+  test("transactions open no more than pool.max", async () => {
+    const order = { count: 20, options: { pool: { max: 4 } } };
+    expect(await run("transactions", order)).toBeLessThanOrEqual(4);
+  });
+
+  test("a long wait outside a critical section opens no fourth connection", async () => {
+    expect(await run("slowReads")).toBeLessThanOrEqual(3);
+  });
+
+  test.each(["close", "endPool"])("%s leaves no timer", async (name) => {
+    expect(await run(name)).toEqual([]);
+    expect(await run(name, withReplica())).toEqual([]);
+  });
+
+  test("a critical section completes with TLS options that change nothing", async () => {
+    expect(await run("oneConnection", { tls: { rejectUnauthorized: true } })).toBe(1);
+  });
+
+  test("a critical section completes after a connect has failed", async () => {
+    await cluster.primary.stop();
+    expect(await run("shared")).toContain("UnavailableError");
+    await cluster.primary.start();
+    expect(await run("shared")).toBe(1);
+  });
+
+  test("80 objects of one isolate log in once each", async () => {
+    expect(await run("manyObjects", { count: 80 })).toBe(80);
+  });
+});
