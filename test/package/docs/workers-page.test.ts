@@ -12,7 +12,7 @@ import { ROOT, run } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { installPacked, type PackedProject } from "../packed.ts";
-import { startWorkerd, type Workerd } from "../../system/workerd/workerd.ts";
+import { COMPATIBILITY_DATE, startWorkerd, type Workerd } from "../../system/workerd/workerd.ts";
 import { blocksIn } from "./blocks.ts";
 import { commandsIn, responseOf, shell } from "./shell.ts";
 
@@ -42,6 +42,39 @@ const SUPPORT_FILES = {
         POOL: DurableObjectNamespace<import("../pool/worker").HoldfastPool>;
       }
     }`,
+  "workflow.json": JSON.stringify({
+    name: "reminders",
+    main: "src/workflow.js",
+    compatibility_date: COMPATIBILITY_DATE,
+    compatibility_flags: ["nodejs_compat"],
+    workflows: [{ name: "reminder", binding: "REMINDER", class_name: "Repeated" }],
+    durable_objects: { bindings: [{ name: "HOLDFAST", class_name: "HoldfastCoordinator" }] },
+    migrations: [{ tag: "v1", new_sqlite_classes: ["HoldfastCoordinator"] }],
+    hyperdrive: [["PRIMARY", "db-a"], ["REPLICA", "db-b"]].map(([binding, host]) => (
+      { binding, id: host, localConnectionString: `postgres://app:secret@${host}/shop` }
+    )),
+  }),
+  "src/workflow.js": `
+    import { Reminder } from "./reminder";
+    export { HoldfastCoordinator } from "./worker";
+    const failed = new Set();
+    export class Repeated extends Reminder {
+      run(event, step) {
+        const failOnce = (name, work) => step.do(name, { retries: { limit: 1, delay: 1 } }, async () => {
+          const value = await work();
+          if (failed.has(name)) return value;
+          failed.add(name);
+          throw new Error("after the write");
+        });
+        return super.run(event, { do: failOnce, sleep: (name, time) => step.sleep(name, time) });
+      }
+    }
+    export default {
+      async fetch(request, { REMINDER }) {
+        const instance = await (request.url.endsWith("/start") ? REMINDER.create({ id: "a" }) : REMINDER.get("a"));
+        return Response.json(await instance.status());
+      },
+    };`,
   "src/excerpts.js": `
     import { durableObject } from "holdfast/cloudflare";
     import { notes } from "./db";
@@ -148,6 +181,21 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
       backends.add(body);
     }
     expect(backends.size, "an object has five connections").toBeLessThanOrEqual(5);
+  });
+
+  test("the Workflow adds one note although each step runs twice", async () => {
+    const before = await notesOnPrimary();
+    const port = await freePort();
+    const line = `wrangler dev --config workflow.json --port ${port} --inspector-port 0`;
+    await using server = shell(line, project.folder);
+    let status = await (await responseOf(server, `http://localhost:${port}/start`)).text();
+    await until(async () => {
+      status = await (await responseOf(server, `http://localhost:${port}`)).text();
+      return /"(complete|errored)"/.test(status);
+    }, { what: "the Workflow to end" });
+    expect(JSON.parse(status), status).toMatchObject({ status: "complete" });
+    expect(await notesOnPrimary()).toBe(before + 1);
+    expect(await cluster.primary.query("select from notes where text = 'overdue'")).toHaveLength(1);
   });
 
   test("the built Worker reads from the replica, and a bookmark cookie shows the visitor's write", async () => {
