@@ -68,6 +68,7 @@ describe("a client at module scope, with request-scoped I/O", () => {
   test("140 Durable Objects keep one connection each", async () => {
     const { db, a } = requestStage(place, { readPreference: "primary" });
     await many(1, () => db.execute(INSERT));
+    a.maxConnections = 200;
     await many(140, async () => {
       for (let n = 0; n < 2; n++) await db.execute(INSERT).then(() => pause(1_000));
     });
