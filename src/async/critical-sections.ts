@@ -12,3 +12,22 @@ export interface CriticalSections {
   /** Runs `task` when that section has ended. */
   afterwards(task: () => void): void;
 }
+
+/** Waits for another caller's work, which must not reject. If a section may hold that up, the first of it and `repeat` decides. */
+export function joinOrRepeat<T>(
+  sections: CriticalSections | undefined,
+  underway: Promise<T>,
+  repeat: () => Promise<T>,
+): Promise<T> {
+  if (sections === undefined) return underway;
+  return new Promise((resolve) => {
+    let isOver = false;
+    void underway.then((value) => {
+      isOver = true;
+      resolve(value);
+    });
+    sections.ifInside(() => {
+      if (!isOver) void repeat().then(resolve);
+    });
+  });
+}

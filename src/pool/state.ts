@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { CriticalSections } from "../async/critical-sections.ts";
 import type { CancelSet } from "../async/wait.ts";
 import type {
   ObservabilityClient,
@@ -60,6 +61,8 @@ export interface PoolEndpoint extends ObservabilityEndpoint {
  * and only plain data is shared.
  */
 export interface PoolScope {
+  /** Absent where there are no Durable Objects. */
+  readonly heartbeat?: CriticalSections | undefined;
   readonly client: PoolClient;
   readonly runtime: Runtime;
   /** Whether the scope has ended. */

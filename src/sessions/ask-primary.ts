@@ -4,6 +4,7 @@
  * @module
  */
 
+import { joinOrRepeat } from "../async/critical-sections.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
 import { generationOf } from "../model/topology.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
@@ -42,10 +43,11 @@ export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
       positionQueries.underway = undefined
     );
   }
-  return positionQueries.next ??= positionQueries.underway.then(() => {
+  positionQueries.next ??= positionQueries.underway.then(() => {
     positionQueries.next = undefined;
     return askPrimary(scope);
   });
+  return joinOrRepeat(scope.heartbeat, positionQueries.next, () => ask(scope));
 }
 
 /** Whether no primary has answered the question. */

@@ -117,6 +117,8 @@ function join(
 ): MissingFacts {
   const { scope, now, deadlineAt, pinnedConnection } = operation;
   round.holdsCalls = true;
+  // The round may be from before the critical section. One that has ended does not run again.
+  scope.heartbeat?.ifInside(() => void runRound(scope, endpoint, round));
   // A silent rival must not use up a short timeout.
   round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
   if (pinnedConnection?.lease === undefined) {

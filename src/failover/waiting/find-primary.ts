@@ -4,6 +4,7 @@
  * @module
  */
 
+import { joinOrRepeat } from "../../async/critical-sections.ts";
 import { isUnasked } from "../../topology/first-round.ts";
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
@@ -18,8 +19,14 @@ import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
  * after a primary answered. Never rejects.
  */
 export function searchPrimary(scope: FailoverScope): Promise<void> {
+  const underway = scope.pending.primarySearch;
+  if (underway === undefined) return beginSearch(scope);
+  return joinOrRepeat(scope.heartbeat, underway, () => beginSearch(scope));
+}
+
+function beginSearch(scope: FailoverScope): Promise<void> {
   const { client, pending } = scope;
-  pending.primarySearch ??= allOrFirst(scope).then(() => {
+  pending.primarySearch = allOrFirst(scope).then(() => {
     pending.primarySearch = undefined;
     client.searchedAt = client.runtime.clock.now();
     admitWaiting(client);

@@ -9,6 +9,7 @@
  * @module
  */
 
+import { joinOrRepeat } from "../../async/critical-sections.ts";
 import { wait } from "../../async/wait.ts";
 import { areRivals } from "../../topology/rules/members.ts";
 import { takesTurn } from "../hosts.ts";
@@ -64,7 +65,15 @@ export function probe(
 ): Promise<ProbeResult> {
   const { probes } = scope.pending;
   const underway = probes.get(endpoint);
-  if (underway !== undefined) return underway;
+  if (underway !== undefined) {
+    return joinOrRepeat(scope.heartbeat, underway, () => {
+      const current = probes.get(endpoint);
+      if (current !== undefined && current !== underway) return current;
+      probes.delete(endpoint);
+      endpoint.sharedProbe.since = undefined;
+      return probe(scope, endpoint);
+    });
+  }
   if (scope.client.suspension?.stopsProbes === true) return Promise.resolve(NO_NEWS);
   const probing = scope.isRequest
     ? shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how))

@@ -4,6 +4,7 @@ import { DurableObject, env } from "cloudflare:workers";
 import { Client, Pool } from "../../../adapters/pg/mod.ts";
 import { connect, postgres } from "../../../adapters/postgres/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
+import { CONFIRMED_MS } from "../../../src/topology/rules/primary-contest.ts";
 
 /** The body of a request. */
 export interface Order {
@@ -115,6 +116,23 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
   async loggingIn({ db, section, count }) {
     const others = times(count, () => write(db));
     return [await section(() => write(db)), (await others).length];
+  },
+
+  async confirming({ db, section }) {
+    await write(db);
+    await pass(CONFIRMED_MS);
+    return await Promise.all([write(db), section(() => write(db))]);
+  },
+
+  async ownWrites({ db, section }) {
+    const visit = () =>
+      db.withSession(async () => {
+        await write(db);
+        return typeof await backend(db);
+      });
+    await visit();
+    await db.withSession(() => write(db));
+    return await Promise.all([visit(), section(visit)]);
   },
 
   async terminated({ db, admin, section }) {

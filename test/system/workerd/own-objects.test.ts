@@ -101,6 +101,14 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
     expect(await run("everyKind", withReplica())).toEqual([EVERY_KIND, EVERY_KIND, EVERY_KIND]);
   });
 
+  test.each([
+    ["searches for the primary", "loggingIn", [1, 1]],
+    ["confirms the primary", "confirming", [1, 1]],
+    ["reads its own write", "ownWrites", ["number", "number"]],
+  ])("a critical section completes while another call %s", async (_, name, expected) => {
+    expect(await run(name, withReplica())).toEqual(expected);
+  });
+
   test("the constructor's connection serves later calls", async () => {
     expect(await run("migrated")).toBe("number");
   });
