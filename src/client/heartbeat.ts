@@ -6,7 +6,7 @@
  */
 
 import type { CriticalSections } from "../async/critical-sections.ts";
-import type { Clock, Timer } from "../ports/runtime.ts";
+import type { Clock } from "../ports/runtime.ts";
 
 /** The time between two beats (our choice). */
 export const HEARTBEAT_MS = 250;
@@ -17,7 +17,7 @@ export class Heartbeat implements CriticalSections {
   readonly #clock: Clock;
   readonly #onBeat: () => void;
   readonly #atNextBeat: (() => void)[] = [];
-  #timer: Timer | undefined;
+  #isScheduled = false;
   /** Callers that arrive together are in the same section, and share a timer: workerd allows 10,000. */
   #arriving: (() => void)[] | undefined;
 
@@ -28,8 +28,10 @@ export class Heartbeat implements CriticalSections {
 
   /** Sets the timer for one beat, unless it is set. */
   schedule(): void {
-    this.#timer ??= this.#clock.background(HEARTBEAT_MS, () => {
-      this.#timer = undefined;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.background(HEARTBEAT_MS, () => {
+      this.#isScheduled = false;
       for (const task of this.#atNextBeat.splice(0)) task();
       this.#onBeat();
     });

@@ -193,7 +193,7 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
       status = await (await responseOf(server, `http://localhost:${port}`)).text();
       return /"(complete|errored)"/.test(status);
     }, { what: "the Workflow to end" });
-    expect(JSON.parse(status), status).toMatchObject({ status: "complete" });
+    expect(JSON.parse(status)).toMatchObject({ status: "complete" });
     expect(await notesOnPrimary()).toBe(before + 1);
     expect(await cluster.primary.query("select from notes where text = 'overdue'")).toHaveLength(1);
   });
