@@ -157,15 +157,15 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
   },
 
   async listen({ db, section }) {
-    const first = Promise.withResolvers(), second = Promise.withResolvers();
-    await db.listen("first", first.resolve);
+    const heard = new Set<string>();
+    await db.listen("first", () => void heard.add("first"));
     await section(async () => {
-      await db.listen("second", second.resolve);
+      await db.listen("second", () => void heard.add("second"));
       await db.query("notify first");
     });
-    await first.promise;
+    while (!heard.has("first")) await pass(5);
     await db.query("notify second");
-    await second.promise;
+    while (!heard.has("second")) await pass(5);
     return "received";
   },
 
