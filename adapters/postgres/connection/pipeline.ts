@@ -207,9 +207,11 @@ export class Pipeline {
     if (this.state === "ended") return;
     const { key } = this.status;
     const { socket: statementSocket, cancel } = this.parts;
+    // The socket stays open for the cancel, so a write that it holds back counts as sent.
+    if (statementSocket instanceof WorkerSocket) statementSocket.isHoldingBack = false;
     const failure = reason ?? connectionFailure("CONNECTION_DESTROYED", this.#phase);
     const isRunning = this.#request !== undefined && this.state === "open" &&
-      this.writes.size === 0 && !this.#isUnsent;
+      this.writes.size === 0;
     if (!isRunning || key === undefined) return this.end(failure);
     let synced = this.#request;
     while (synced?.sharesSync === true) synced = synced.follower;
@@ -264,12 +266,9 @@ export class Pipeline {
     return transfer?.kind === "copy" ? transfer.handler as CopyHandler : undefined;
   }
 
-  get #isUnsent(): boolean {
-    return (this.parts.socket as { isHoldingBack?: boolean }).isHoldingBack === true;
-  }
-
   get #phase(): FailurePhase {
-    if (this.#isUnsent) return "connecting";
+    const { socket } = this.parts;
+    if (socket instanceof WorkerSocket && socket.isHoldingBack) return "connecting";
     if (this.state === "startup" || this.#request === undefined) return "connecting";
     return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
   }
