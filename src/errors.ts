@@ -30,6 +30,8 @@ export interface OptionProblem {
 
 /** Options or arguments are invalid. The error lists every problem, not only the first. */
 export class OptionError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "OptionError";
   override readonly name = "OptionError";
   /** Every invalid option. */
   declare readonly problems: readonly OptionProblem[];
@@ -45,6 +47,8 @@ export class OptionError extends HoldfastError {
 
 /** The call cannot work as it is written, whatever the database does. */
 export class UsageError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "UsageError";
   override readonly name = "UsageError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("USAGE", message, facts);
@@ -53,6 +57,8 @@ export class UsageError extends HoldfastError {
 
 /** The parameters do not fit the statement. */
 export class ParameterError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "ParameterError";
   override readonly name = "ParameterError";
   /** The number of parameters that the statement needs. */
   declare readonly expected: number;
@@ -71,6 +77,8 @@ export class ParameterError extends HoldfastError {
  * continue without one.
  */
 export class BookmarkError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "BookmarkError";
   override readonly name = "BookmarkError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("BOOKMARK", message, facts);
@@ -79,6 +87,8 @@ export class BookmarkError extends HoldfastError {
 
 /** The client or session was closed, or the transaction or reservation has ended. */
 export class ClosedError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "ClosedError";
   override readonly name = "ClosedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("CLOSED", message, facts);
@@ -87,6 +97,8 @@ export class ClosedError extends HoldfastError {
 
 /** The caller's `AbortSignal` fired. `cause` is the signal's reason. */
 export class AbortedError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "AbortedError";
   override readonly name = "AbortedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("ABORTED", message, facts);
@@ -95,6 +107,8 @@ export class AbortedError extends HoldfastError {
 
 /** The call took longer than its timeout. A write may have run: see `executed`. */
 export class DeadlineError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "DeadlineError";
   override readonly name = "DeadlineError";
   /** The timeout that applied, in milliseconds. */
   declare readonly timeoutMs: number;
@@ -106,6 +120,8 @@ export class DeadlineError extends HoldfastError {
 
 /** No endpoint may serve this statement: none has the required role, tags or access. */
 export class NoEndpointError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "NoEndpointError";
   override readonly name = "NoEndpointError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("NO_ENDPOINT", message, facts);
@@ -114,6 +130,8 @@ export class NoEndpointError extends HoldfastError {
 
 /** Every endpoint that could serve this statement has an open circuit. Nothing was sent. */
 export class CircuitOpenError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "CircuitOpenError";
   override readonly name = "CircuitOpenError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("CIRCUIT_OPEN", message, facts);
@@ -132,6 +150,8 @@ export type NoPrimaryReason =
  * accept a replica still work. Try the call again after `retryAfterMs`.
  */
 export class NoPrimaryError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "NoPrimaryError";
   override readonly name = "NoPrimaryError";
   /** Why the call did not wait for a primary, or stopped waiting. */
   declare readonly because: NoPrimaryReason;
@@ -143,6 +163,8 @@ export class NoPrimaryError extends HoldfastError {
 
 /** No connection came free in time, or the queue for one was full. Nothing was sent. */
 export class ExhaustedError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "ExhaustedError";
   override readonly name = "ExhaustedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("EXHAUSTED", message, facts);
@@ -151,6 +173,8 @@ export class ExhaustedError extends HoldfastError {
 
 /** The database cannot be reached, or refuses work at present. `executed` says whether the statement may have run. */
 export class UnavailableError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "UnavailableError";
   override readonly name = "UnavailableError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNAVAILABLE", message, facts);
@@ -162,6 +186,8 @@ export class UnavailableError extends HoldfastError {
  * you run it again.
  */
 export class AmbiguousWriteError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "AmbiguousWriteError";
   override readonly name = "AmbiguousWriteError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("AMBIGUOUS_WRITE", message, { ...facts, executed: "unknown" });
@@ -170,6 +196,8 @@ export class AmbiguousWriteError extends HoldfastError {
 
 /** The idempotency key was used before, for other statements or other parameters. Nothing was executed. */
 export class KeyReusedError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "KeyReusedError";
   override readonly name = "KeyReusedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("KEY_REUSED", message, facts);
@@ -182,6 +210,8 @@ export class KeyReusedError extends HoldfastError {
  * result.
  */
 export class UnreadableOutcomeError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "UnreadableOutcomeError";
   override readonly name = "UnreadableOutcomeError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNREADABLE_OUTCOME", message, { executed: "yes", kind: "statement", ...facts });
@@ -190,6 +220,8 @@ export class UnreadableOutcomeError extends HoldfastError {
 
 /** The write is committed on the primary, but no synchronous replica confirmed it. A failover may lose it. */
 export class UnreplicatedWriteError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "UnreplicatedWriteError";
   override readonly name = "UnreplicatedWriteError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNREPLICATED_WRITE", message, { ...facts, executed: "yes" });
@@ -198,6 +230,8 @@ export class UnreplicatedWriteError extends HoldfastError {
 
 /** A serialization failure, deadlock or lock timeout. Run the whole transaction again. */
 export class ConflictError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "ConflictError";
   override readonly name = "ConflictError";
   /** The database's error code: a SQLSTATE such as `40001`. */
   declare readonly sqlState: string | undefined;
@@ -208,6 +242,8 @@ export class ConflictError extends HoldfastError {
 
 /** The database refused the statement: syntax, a constraint, an unknown table, a missing privilege. */
 export class QueryError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "QueryError";
   override readonly name = "QueryError";
   /** The database's error code: a SQLSTATE such as `23505`. */
   declare readonly sqlState: string | undefined;
@@ -246,6 +282,8 @@ export class QueryError extends HoldfastError {
 
 /** The failover failed. The message says which step failed and what the present state is. */
 export class FailoverError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "FailoverError";
   override readonly name = "FailoverError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("FAILOVER", message, facts);
@@ -254,6 +292,8 @@ export class FailoverError extends HoldfastError {
 
 /** The shared store did not carry out a command. No query ever fails for this reason. */
 export class StoreError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "StoreError";
   override readonly name = "StoreError";
   /** Whether the store is overloaded. If so, wait before you try again. */
   declare readonly overloaded: boolean;

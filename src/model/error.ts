@@ -6,11 +6,9 @@
 
 import { declaredId } from "./endpoint.ts";
 import type { Executed, OutcomeKind } from "./outcome.ts";
+import { isInstance } from "./error-class.ts";
 
-/**
- * Marks an error as one of holdfast's. `instanceof` fails across two copies of a package, the mark does not
- * (undici does the same).
- */
+/** Marks an error as one of holdfast's, in every copy and version of the package (undici does the same). */
 const BRAND: unique symbol = Symbol.for("holdfast.error") as never;
 
 /**
@@ -82,6 +80,14 @@ export interface ErrorFacts extends ReportedErrorFields {
 
 /** The base class of every error that holdfast throws. */
 export class HoldfastError extends Error {
+  /** @internal */
+  static readonly holdfastClass: string = "HoldfastError";
+
+  /** @internal Makes `instanceof` true for the same class of another copy of holdfast. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
+
   /** The name of the error's class, such as `QueryError`. */
   override readonly name: string = "HoldfastError";
   /** The stable error code, such as `DEADLINE`; docs/errors.md lists them all. */
@@ -133,7 +139,7 @@ export class HoldfastError extends Error {
 
 /**
  * Whether a value is a holdfast error. Also true for an error from another copy of the package, or one that arrived
- * with all its fields from a Durable Object or a service binding. Such errors fail `instanceof`, so compare `code`.
+ * with all its fields from a Durable Object or a service binding. The latter fails `instanceof`, so compare `code`.
  */
 export function isHoldfastError(value: unknown): value is HoldfastError {
   return isLocalError(value) ||

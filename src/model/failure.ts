@@ -6,6 +6,7 @@
  */
 
 import type { Outcome } from "./outcome.ts";
+import { isInstance } from "./error-class.ts";
 
 /** Where the error came from. */
 export type FailureOrigin =
@@ -107,6 +108,14 @@ export const READ_AGAIN = "READ_AGAIN";
 
 /** The error that every {@link Connection} and {@link Connector} rejects with. */
 export class Failure extends Error {
+  /** @internal */
+  static readonly holdfastClass: string = "Failure";
+
+  /** @internal Makes `instanceof` true for the same class of another copy of holdfast. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return isInstance(value, this);
+  }
+
   override readonly name = "Failure";
   declare readonly origin: FailureOrigin;
   declare readonly phase: FailurePhase;
