@@ -27,6 +27,11 @@ declare const Deno: { readonly version: { readonly deno: string } };
 /** Rejects with a `Failure` if Deno has accepted a chain that does not lead to `ca`. Warns of what cannot be verified. */
 export async function checkChain(socket: TLSSocket, options: ConnectionOptions): Promise<void> {
   if (options.rejectUnauthorized === false || !socket.authorized) return;
+  if (options.crl?.length) {
+    warnOnce(
+      "Deno ignores sslcrl and tls: { crl }, so a revoked certificate is accepted. To check the list, use Node.",
+    );
+  }
   if (options.secureContext || WITHOUT_CHAIN.test(Deno.version.deno)) return warnOfUnverified();
   if (BEFORE_2_8.test(Deno.version.deno)) return;
   if (options.ca && !await leadsTo(options.ca, socket).catch(() => false)) {

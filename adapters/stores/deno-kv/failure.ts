@@ -30,6 +30,13 @@ const ERROR_RULES: readonly KvErrorRule[] = [
       '`"unstable": ["kv"]` into deno.json.',
   },
   {
+    // An app can have only one database (docs.deno.com/deploy/reference/databases).
+    pattern: /no KV database is attached/i,
+    advice:
+      "No KV database is attached to this app: assign one in Deno Deploy's dashboard, and deploy again. " +
+      "If the app's one database is PostgreSQL, use `redisStore` instead.",
+  },
+  {
     pattern: /^(?:NotCapable|PermissionDenied)\b/,
     advice:
       "Deno may not access the database: a file needs `--allow-read` and `--allow-write` for its " +

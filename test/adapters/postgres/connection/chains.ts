@@ -48,3 +48,14 @@ export function issuerIn(folder: string): (order: Order) => Issued {
     };
   };
 }
+
+/** Writes a revocation list that names `leaf`, and returns its path. */
+export function revoke(leaf: Issued, { path }: Issued): string {
+  writeFileSync(`${path}.index`, "");
+  writeFileSync(`${path}.cnf`, `[ca]\ndefault_ca=own\n[own]\ndatabase=${path}.index\n`);
+  const ca = `ca -config ${path}.cnf -cert ${path}.crt -keyfile ${path}.key -md sha256`;
+  for (const step of [`-revoke ${leaf.path}.crt`, `-gencrl -crldays 1 -out ${path}.crl`]) {
+    execFileSync("openssl", `${ca} ${step}`.split(" "), { stdio: "pipe" });
+  }
+  return `${path}.crl`;
+}

@@ -10,7 +10,7 @@ import { run } from "../../../../scripts/step.ts";
 import { whyNoProgram } from "../../../package/docs/shell.ts";
 import { openGate } from "../gate.ts";
 import { CERTIFICATE, tlsServer } from "../tls-server.ts";
-import { AUTHORITY, curve, type Issued, issuerIn, SERVER } from "./chains.ts";
+import { AUTHORITY, curve, type Issued, issuerIn, revoke, SERVER } from "./chains.ts";
 
 const missing = whyNoProgram("openssl");
 
@@ -54,6 +54,26 @@ test.skipIf(missing)(`on Deno, only a valid chain is accepted ${missing ?? ""}`,
   const { stdout, stderr } = await run("deno", ["run", "-A", child, JSON.stringify(urls)]);
   expect(stderr).toBe("");
   expect(JSON.parse(stdout)).toEqual(Object.fromEntries(cases));
+});
+
+test.skipIf(missing).each([
+  ["node", "refused", []],
+  ["bun", "refused", []],
+  ["deno", "warned", ["run", "-A"]],
+])("a revoked certificate on %s: %s", async (runtime, revoked, flags) => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-revoked-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const issue = issuerIn(folder);
+  const root = issue({ name: "root", extensions: AUTHORITY });
+  const leaf = issue({ by: root, extensions: SERVER });
+  await using gate = await openGate(
+    tlsServer("S", { cancels: [], secured: [] }, { key: leaf.key, cert: leaf.cert }),
+  );
+  const url = `${gate.url}?host=localhost&sslmode=verify-full&sslrootcert=${root.path}.crt`;
+  const urls = [["withoutList", url], ["revoked", `${url}&sslcrl=${revoke(leaf, root)}`]];
+  const child = fileURLToPath(new URL("deno-chain-child.ts", import.meta.url));
+  const { stdout } = await run(runtime, [...flags, child, JSON.stringify(urls)]);
+  expect(JSON.parse(stdout)).toEqual({ withoutList: "accepted", revoked });
 });
 
 test("a certificate's canonical form has no longer length and no trailing bytes", () => {

@@ -26,6 +26,14 @@ describe("denoKvStore() on real Deno", () => {
     expect(error?.message).toContain("--unstable-kv");
   });
 
+  test("without a KV database on Deno Deploy, the error says to assign one or to use Redis", async () => {
+    const { member } = await createPlace();
+    const env = { DENO_KV_REQUIRES_DISTRIBUTED_DATABASE: "error" };
+    const { error } = await member({ byDefault: true, env }).order("sync", SOME);
+    expect(error).toMatchObject({ code: "STORE", overloaded: false });
+    expect(error?.message).toMatch(/assign one.*redisStore/);
+  });
+
   test("a permission error names --allow-read and --allow-write", async () => {
     const { member } = await createPlace();
     const { error } = await member({ flags: ["--unstable-kv", "--no-prompt"] }).order("sync", SOME);

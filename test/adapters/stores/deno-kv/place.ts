@@ -14,6 +14,7 @@ import { DenoChild, type DenoChildOptions } from "./child.ts";
 /** How a process differs from the usual one. */
 export interface MemberOptions {
   readonly flags?: DenoChildOptions["flags"];
+  readonly env?: Readonly<Record<string, string>>;
   /** It gives the store no database, and so gets Deno's own. @default {false} */
   readonly byDefault?: boolean;
   /** @default {["holdfast"]} */
@@ -41,14 +42,14 @@ export async function createPlace(): Promise<DenoProcesses> {
   const path = join(folder, "state.sqlite");
   const start: DenoProcesses["start"] = (
     file,
-    { prefix = ["holdfast"], byDefault = false, flags } = {},
+    { prefix = ["holdfast"], byDefault = false, flags, env = {} } = {},
   ) => {
     const child = new DenoChild({
       file,
       args: [byDefault ? "" : path, JSON.stringify(prefix)],
       ...(flags === undefined ? {} : { flags }),
       // Deno keeps its own databases beside its cache.
-      env: byDefault ? { DENO_DIR: folder } : {},
+      env: byDefault ? { ...env, DENO_DIR: folder } : env,
     });
     ends.push(() => child.kill());
     return child;
