@@ -35,6 +35,7 @@ export type {
   StatementOptions,
   TransactionOptions,
 } from "./src/options/call.ts";
+export type { CookieJar, WithSessionOptions } from "./src/options/cookie-jar.ts";
 export type { ReservedStatementOptions, ReserveOptions } from "./src/options/reserve.ts";
 export type {
   ReservedStreamOptions,

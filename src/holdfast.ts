@@ -10,15 +10,9 @@ import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import type { EventOf } from "./observability/event-bus.ts";
 import type { IsolationCommand, IsolationResult } from "./sharing/operator-isolation.ts";
 import { startBackgroundTasks, startForEndpoint } from "./client/background-tasks.ts";
-import {
-  inCallerScope,
-  inScope,
-  scopeOfRequest,
-  sourceOfClient,
-  sourceOfSession,
-} from "./client/open-scope.ts";
+import { inCallerScope, inScope, scopeOfRequest, sourceOfClient } from "./client/open-scope.ts";
 import { CurrentSession } from "./dispatch/current-session.ts";
-import { sessionTerms } from "./dispatch/session-terms.ts";
+import { openForVisitor, SessionOpener } from "./dispatch/session-opener.ts";
 import { isolate } from "./health/record-attempt.ts";
 import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
 import { addEndpoint, closeClient, removeEndpoint } from "./client/endpoints.ts";
@@ -29,7 +23,7 @@ import type { Stats } from "./client/stats-types.ts";
 import { suspensionOf } from "./client/suspension.ts";
 import { noteWatched, readEndTimeout } from "./client/usage.ts";
 import { closedError } from "./call/prepare-operation.ts";
-import { BookmarkError, UsageError } from "./errors.ts";
+import { UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
 import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
 import type { Result, Row } from "./model/result.ts";
@@ -45,7 +39,7 @@ import {
 import { readAddedEndpoint } from "./options/endpoints.ts";
 import { show } from "./ports/inspector.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
-import { readSession } from "./options/session.ts";
+import type { WithSessionOptions } from "./options/cookie-jar.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { deferCall } from "./sessions/deferred-call.ts";
@@ -72,6 +66,7 @@ export class Holdfast implements AsyncDisposable {
   readonly #source: ScopeSource;
   readonly #root: Session;
   readonly #scoped: CurrentSession<Session>;
+  readonly #opener: SessionOpener<Session>;
   #ofTools: Session | undefined;
   #closing: Promise<void> | undefined;
   /** @internal Whether `holdfastMiddleware` makes its session the current one unless told otherwise. */
@@ -91,6 +86,7 @@ export class Holdfast implements AsyncDisposable {
     this.#root = new Session(this.#source, has, NO_OPTIONS);
     this.#scoped = client.currentSession = new CurrentSession<Session>(client.runtime);
     this.#scoped.hasWarned = client.settings.warnings === false;
+    this.#opener = new SessionOpener(this.#root, has, this.#scoped);
   }
 
   /** @internal The session in which a call runs now. */
@@ -212,33 +208,28 @@ export class Holdfast implements AsyncDisposable {
    * @throws an {@link OptionError} or a {@link BookmarkError}
    */
   session(options: SessionOptions = NO_OPTIONS): Session {
-    return this.#open(options, true);
+    return this.#opener.open(options, true);
   }
 
   /**
    * Runs `work` in a new session. Within `work` and all asynchronous tasks that it starts, the calls of this client and
    * of every ORM on it belong to that session: they use its defaults and see its writes. A nested `withSession` and the
    * outer session see each other's writes, unless the nested call has a `bookmark`. A `signal` applies until `work`
-   * settles. A stream that `work` returns keeps the role and the settings.
+   * settles. A stream that `work` returns keeps the role and the settings. With `cookies`, such as `cookies()` of
+   * Next.js, the session also sees the writes of the visitor's earlier requests.
    *
    * @throws the errors of `work` and `session()`, or a {@link UsageError} in a runtime without `AsyncLocalStorage`
    */
   async withSession<T>(
     work: (session: Session) => T | PromiseLike<T>,
-    options: SessionOptions = NO_OPTIONS,
+    options: WithSessionOptions = NO_OPTIONS,
   ): Promise<T> {
     if (typeof work !== "function") {
       throw new UsageError(
         "withSession() needs a function: withSession(async () => { … }, options)",
       );
     }
-    const session = this.#open(options, false, this.#scoped.get());
-    // Awaited in the session: the query of an ORM begins only then.
-    const result = await this.#scoped.run(session, async () => await work(session), true);
-    const run = this.#scoped.keeping(session);
-    if (run === undefined) return result;
-    const body = this.#client.runtime.bodyIn?.(run, result) as T | undefined; // of the same kind
-    return body ?? this.#has.sessionSettings?.readIn(run, result) ?? result;
+    return await this.#opener.run(work, options);
   }
 
   /** @internal Runs `work` with `session` as the current one. */
@@ -259,27 +250,9 @@ export class Holdfast implements AsyncDisposable {
     return this.#scoped.get() ?? (this.#ofTools ??= this.session());
   }
 
-  #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
-    const { waitUntil, context, handed, ...given } = readSession(options);
-    const defaults = sessionTerms(this.#has, given, this.#scoped.get()?.defaults);
-    const source = sourceOfSession(this.#source, waitUntil, context, isBound);
-    if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
-      return new Session(source, this.#has, defaults, outer?.internals.bookmarks);
-    }
-    const { Bookmarks } = required(this.#has, "readYourWrites");
-    return new Session(source, this.#has, defaults, new Bookmarks(source, handed));
-  }
-
   /** @internal A session with the bookmark of an HTTP request, which is ignored if it is invalid. */
   requestSession(options: SessionOptions, bookmark: string | undefined): Session {
-    try {
-      const session = this.session(bookmark ? { ...options, bookmark } : options);
-      if (bookmark) session.internals.bookmarks?.ignoreIfInvalid();
-      return session;
-    } catch (error) {
-      if (error instanceof BookmarkError) return this.session(options);
-      throw error;
-    }
+    return openForVisitor((all) => this.session(all), options, bookmark);
   }
 
   /**

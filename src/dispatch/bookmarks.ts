@@ -60,6 +60,8 @@ export class Bookmarks {
   /** The same, as calls carry it meanwhile. */
   #unchecked: Bookmark | undefined;
   #isSigned = false;
+  /** The last bookmark that was given out, without its signature. */
+  #issued: string | undefined;
 
   /** Throws a `BookmarkError` for a bookmark that is invalid whatever the database says. */
   constructor(source: ScopeSource, handed: HandedBookmark | undefined) {
@@ -85,8 +87,9 @@ export class Bookmarks {
 
   /** Takes the caller's bookmark of a session that has made no call. `false`: these have another one already. */
   adopt(other: Bookmarks): boolean {
+    if (other.#given === undefined || other.#given.text === this.#issued) return true;
     if (this.#given === undefined) this.#given = this.#handed = other.#given;
-    return other.#given === undefined || other.#given.text === this.#given?.text;
+    return other.#given.text === this.#given.text;
   }
 
   /** From now on the caller's bookmark is dropped if it is invalid, and fails no call. */
@@ -180,6 +183,7 @@ export class Bookmarks {
       : await this.own.bookmark() ?? JUST_WRITTEN;
     if (bookmark === undefined) return undefined;
     const text = writeBookmark(bookmark);
+    this.#issued = text;
     const [signer] = this.#signers;
     return signer === undefined ? text : `${text}.${await signer.sign(text)}`;
   }

@@ -5,6 +5,7 @@
  */
 
 import type { Bookmarks } from "./bookmarks.ts";
+import type { runWithCookies } from "./cookie-session.ts";
 import type { Capability, ClientState } from "../client/client-state.ts";
 import { UsageError } from "../errors.ts";
 import type { runBatchOnce } from "../exactly-once/idempotent-batch.ts";
@@ -60,6 +61,7 @@ export interface ExactlyOnce extends Capability {
 export interface ReadYourWrites extends Capability {
   readonly name: "readYourWrites";
   readonly Bookmarks: typeof Bookmarks;
+  readonly runWithCookies: typeof runWithCookies;
 }
 
 /** The functions of a session's role and settings. */

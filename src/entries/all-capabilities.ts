@@ -73,6 +73,7 @@ import { changePrimary } from "../dispatch/manual-failover.ts";
 import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { Tokens } from "../dispatch/tokens.ts";
 import { ReservedConnection } from "../reserved.ts";
+import { runWithCookies } from "../dispatch/cookie-session.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
@@ -89,6 +90,7 @@ export const streaming: Streaming = { name: "streaming", stream };
 export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
+  runWithCookies,
   callHooks: () => ({
     checkBookmark: missingBookmarkCheck,
     beforeStatement: awaitPosition,

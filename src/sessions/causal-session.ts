@@ -167,6 +167,11 @@ export class OwnWrites {
     return { ...later(this.#bookmark, bookmark), pinnedUntil: this.#writtenAt + this.#pinMs };
   }
 
+  /** Makes `bookmark()` ask the primary again, so that it also covers what others have written meanwhile. */
+  expireBookmark(): void {
+    this.#written++;
+  }
+
   /** The bookmark that covers all writes of the session; `undefined`: the database reports no positions. */
   async bookmark(): Promise<Bookmark | undefined> {
     const question = this.#question;

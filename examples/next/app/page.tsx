@@ -1,17 +1,22 @@
 import { desc } from "drizzle-orm";
-import { orm } from "../database";
+import { cookies } from "next/headers";
+import { db, orm } from "../database";
 import { notes } from "../schema";
-import { inSession } from "../session";
 
 async function write(form: FormData): Promise<void> {
   "use server";
   const text = form.get("text");
   if (typeof text !== "string") return;
-  await inSession(() => orm.insert(notes).values({ text: text.slice(0, 1_000) }));
+  await db.withSession(() => orm.insert(notes).values({ text: text.slice(0, 1_000) }), {
+    cookies: await cookies(),
+  });
 }
 
 export default async function Notes() {
-  const found = await inSession(() => orm.select().from(notes).orderBy(desc(notes.id)).limit(100));
+  const found = await db.withSession(
+    () => orm.select().from(notes).orderBy(desc(notes.id)).limit(100),
+    { cookies: await cookies() },
+  );
   return (
     <main>
       <h1>Notes</h1>

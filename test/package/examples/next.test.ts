@@ -9,6 +9,7 @@ import { freePort } from "../../support/cluster/place.ts";
 import { commandsIn, responseOf, shell } from "../docs/shell.ts";
 import { EXAMPLE, NextApplication, whyNoNext } from "../next/application.ts";
 import { TENANT_FILES, TENANT_SCHEMA } from "./next-tenants.ts";
+import { WRITER_FILES } from "./next-writers.ts";
 
 const missing = whyNoCluster() ?? whyNoNext();
 if (missing) console.error(missing);
@@ -20,7 +21,7 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
   beforeAll(async () => {
     app = new NextApplication();
     await app.install(["."], ["drizzle-orm"]);
-    app.write(TENANT_FILES);
+    app.write({ ...TENANT_FILES, ...WRITER_FILES });
     // Built without the URLs, as in a Dockerfile.
     await app.build();
     app.setVariables({ DATABASE_URLS: ground.cluster.nodes.map((node) => node.url()).join(" ") });
@@ -29,8 +30,8 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
   afterAll(() => app?.[Symbol.dispose]());
 
   /** The page's notes, and the form as a browser without scripts sends it. */
-  const open = async (cookie: string = ""): Promise<{ notes: string[]; form: FormData }> => {
-    const page = await (await fetch(url, { headers: { cookie } })).text();
+  const open = async (cookie = "", path = ""): Promise<{ notes: string[]; form: FormData }> => {
+    const page = await (await fetch(url + path, { headers: { cookie } })).text();
     const form = new FormData();
     for (const [field] of page.matchAll(/<input type="hidden"[^>]*>/g)) {
       const { name = "", value = "" } =
@@ -39,10 +40,15 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     }
     return { notes: [...page.matchAll(/<li>([^<]*)<\/li>/g)].map(([, text = ""]) => text), form };
   };
-  const write = async (text: string): Promise<Response> => {
-    const { form } = await open();
+  const write = async (text: string, path = ""): Promise<Response> => {
+    const { form } = await open("", path);
     form.set("text", text);
-    return await fetch(url, { method: "POST", body: form, headers: { origin: url.slice(0, -1) } });
+    return await fetch(url + path, {
+      method: "POST",
+      redirect: "manual",
+      body: form,
+      headers: { origin: url.slice(0, -1) },
+    });
   };
 
   test("pages read from the replica, and the writer sees the new note at once", async () => {
@@ -54,6 +60,26 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     expect((await open(cookie?.split(";")[0])).notes).toEqual(["buy rope"]);
     expect((await open()).notes).toEqual([]);
     await replica?.query("select pg_wal_replay_resume()");
+  });
+
+  test.each([
+    ["action", 303, () => write("action", "writes/action")],
+    ["route", 307, () => fetch(`${url}writes/route`, { method: "POST", redirect: "manual" })],
+  ])("redirect() keeps the cookie: %s", async (text, status, send) => {
+    const { primary, replicas: [replica] } = ground.cluster;
+    await replica?.query("select pg_wal_replay_pause()");
+    const answer = await send();
+    expect(answer.status).toBe(status);
+    expect((await open(answer.headers.getSetCookie()[0]?.split(";")[0])).notes).toContain(text);
+    expect((await open()).notes).not.toContain(text);
+    await primary.query(`delete from notes where text = '${text}'`);
+    await replica?.query("select pg_wal_replay_resume()");
+  });
+
+  test("a server component that writes is rendered, with a warning", async () => {
+    expect(app.output).not.toContain("cookies.set()");
+    expect((await open("", "writes/component")).notes).toEqual(["written"]);
+    await expect.poll(() => app.output).toContain("cookies.set()");
   });
 
   test.each(["route", "session", "page"])(

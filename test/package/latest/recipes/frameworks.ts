@@ -55,11 +55,11 @@ const next: Recipe = {
     "tsconfig.json": `{ "compilerOptions": { "strict": true, "target": "esnext" } }`,
     "db.ts": CLIENT,
     "users.ts": queriesOn("./db"),
-    "session.ts": fileOf("session.ts"),
     "app/actions.ts": fileOf("app/actions.ts"),
     "app/layout.tsx": `export default ({ children }: { children: React.ReactNode }) =>
       <html><body>{children}</body></html>;`,
-    "app/page.tsx": `import { inSession } from "../session";
+    "app/page.tsx": `import { cookies } from "next/headers";
+      import { db } from "../db";
       import { list as work } from "../users";
       export default async () => <p>{${IN_SESSION}}</p>;`,
     "app/form/page.tsx": `"use client";
@@ -74,7 +74,8 @@ const next: Recipe = {
         </>;
       }`,
     "app/api/users/route.ts": `import { redirect } from "next/navigation";
-      import { inSession } from "../../../session";
+      import { cookies } from "next/headers";
+      import { db } from "../../../db";
       import { add, list as work } from "../../../users";
       export const GET = async () => new Response(${IN_SESSION});
       export async function POST(request: Request) {

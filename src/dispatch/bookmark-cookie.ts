@@ -1,0 +1,34 @@
+/**
+ * The cookie that carries a bookmark to a visitor's next request.
+ *
+ * @module
+ */
+
+export const BOOKMARK_COOKIE = "__Host-holdfast-bookmark";
+/** The cookie's lifetime in seconds. Any usable replica is assumed to have replayed the write within this time. */
+const MAX_AGE_S = 3_600;
+/** Matches a bookmark from a database that reports no WAL positions. Such a bookmark only marks a recent write. */
+const POSITIONLESS = /^hf1\.t(\.|$)/;
+const POSITIONLESS_MAX_AGE_S = 3;
+
+/** The lifetime in seconds of a cookie with `bookmark`. `undefined`: the request's cookie (`carried`) needs no update. */
+export function cookieMaxAge(bookmark: string, carried: string | undefined): number | undefined {
+  if (POSITIONLESS.test(bookmark)) return POSITIONLESS_MAX_AGE_S;
+  return bookmark === carried ? undefined : MAX_AGE_S;
+}
+
+/** The member of the public class `Session` that is used here. */
+export interface BookmarkSource {
+  bookmarkIfAvailable(withinMs: number): Promise<string | undefined>;
+}
+
+/** How long a response waits for its bookmark (our choice). After this time it is sent without the bookmark. */
+const BOOKMARK_MS = 1_000;
+
+/**
+ * Returns the session's bookmark, or `undefined` after a failure or timeout. Never rejects, because the writes are
+ * committed either way.
+ */
+export function bookmarkSoon(session: BookmarkSource): Promise<string | undefined> {
+  return session.bookmarkIfAvailable(BOOKMARK_MS).catch(() => undefined);
+}
