@@ -5,6 +5,7 @@
  */
 
 import type { Invocation } from "../../src/ports/runtime.ts";
+import { epochMs } from "./prerender.ts";
 
 /** The global key of Vercel's request context, which `@vercel/functions` also reads (`get-context.js`). */
 const VERCEL_CONTEXT = Symbol.for("@vercel/request-context");
@@ -24,7 +25,7 @@ interface Globals {
 export function vercelInvocation(): Invocation | undefined {
   const context = (globalThis as Globals)[VERCEL_CONTEXT]?.get?.();
   if (typeof context?.waitUntil !== "function") return undefined;
-  const leftMs = new Date(context.deadline ?? NaN).getTime() - Date.now();
+  const leftMs = new Date(context.deadline ?? NaN).getTime() - epochMs();
   return {
     waitUntil: (work) => context.waitUntil?.(work),
     leftMs: Number.isNaN(leftMs) ? undefined : leftMs,

@@ -7,8 +7,10 @@
  * @module
  */
 
+import { epochMs, randomUuid } from "./prerender.ts";
+
 /** A 48-bit time in milliseconds, and 74 random bits. */
 export function uniqueId(): string {
-  const time = Date.now().toString(16).padStart(12, "0");
-  return `${time.slice(0, 8)}-${time.slice(8)}-7${crypto.randomUUID().slice(15)}`;
+  const time = epochMs().toString(16).padStart(12, "0");
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUuid().slice(15)}`;
 }

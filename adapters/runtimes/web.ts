@@ -17,11 +17,12 @@ import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
 import { createWebClock } from "./web-clock.ts";
+import { randomRatio } from "./prerender.ts";
 
 /** The runtime for platforms with web-standard globals, where sockets and timers outlive a request. */
 export const webRuntime: Runtime = {
   clock: createWebClock(),
-  random: Math.random,
+  random: randomRatio,
   uniqueId,
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { randomUuid } from "../runtimes/prerender.ts";
+
 /**
  * Marks an `ExactNumber` for the code in `src/`, which cannot import the class. That code fingerprints a call's
  * parameters to detect an idempotency key that is reused with different values.
@@ -74,7 +76,7 @@ export function parseExactly(text: string): unknown {
   if (!MAY_LOSE_PRECISION.test(text)) return value;
   // Turn each number that would be rounded into a string with a prefix, and parse again. The prefix is random so that
   // no input string starts with it, and is created lazily because Workers forbid random values at module level.
-  const prefix = mark ??= crypto.randomUUID();
+  const prefix = mark ??= randomUuid();
   let isChanged = false;
   const marked = text.replace(TOKENS, (token) => {
     if (token.startsWith('"') || roundTrips(token)) return token;

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { randomUuid } from "../runtimes/prerender.ts";
+
 /** The `fetch` options that bypass caches. */
 export interface NoCacheOptions {
   readonly cache?: "no-store";
@@ -33,7 +35,7 @@ export function uncached(purpose?: "aside"): NoCacheOptions {
  * `fetchCache = "force-cache"`, and across hot reloads in development (`serverComponentsHmrCache`).
  */
 export function cacheBustedUrl(url: string): string {
-  return isNext() ? `${url}#${crypto.randomUUID()}` : url;
+  return isNext() ? `${url}#${randomUuid()}` : url;
 }
 
 function isNext(): boolean {

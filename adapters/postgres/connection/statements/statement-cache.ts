@@ -15,6 +15,7 @@ import {
   MAX_POOLED_WEIGHT,
   RUNS_TO_DISPLACE,
 } from "../limits.ts";
+import { fillRandom } from "../../../runtimes/prerender.ts";
 
 /** The number of added statements from which `hasMany` is true (our choice). */
 const MANY = 100;
@@ -26,7 +27,9 @@ const NONE: readonly Statement[] = [];
  * statements of other clients.
  */
 export function newStatementPrefix(): string {
-  return `hf${crypto.getRandomValues(Buffer.alloc(9)).toString("base64url")}`;
+  const bytes = Buffer.alloc(9);
+  fillRandom(bytes);
+  return `hf${bytes.toString("base64url")}`;
 }
 
 /** The statements of one connection, by key. */

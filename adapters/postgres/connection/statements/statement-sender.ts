@@ -30,6 +30,7 @@ import { StatementCache } from "./statement-cache.ts";
 import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
 import { endSavepoint, RELEASE, SAVEPOINT, writeCheck } from "./type-check.ts";
 import { MAX_PARAMS, MAX_ROW_LIMIT, MAX_SAVEPOINTS } from "../limits.ts";
+import { epochMs } from "../../../runtimes/prerender.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
 export type TypeStaleness = "outdated" | "perhaps" | "none";
@@ -120,7 +121,7 @@ export class StatementSender implements PlanningContext {
     }
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
-    if (this.pipeline.writes.size === 0 || this.now === 0) this.now = Date.now();
+    if (this.pipeline.writes.size === 0 || this.now === 0) this.now = epochMs();
     return planStep(step, this, risk, isDescribed);
   }
 
