@@ -16,6 +16,7 @@ import { bufferOf } from "./buffer-of.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
 import { webRuntime } from "./web.ts";
+import { randomRatio } from "./prerender.ts";
 
 /** The part of `WebSocketPair` that is used here. */
 type WebSocketPairClass = new () => { readonly 0: PairedSocket };
@@ -66,7 +67,7 @@ function waitUntil(work: Promise<unknown>): void {
 /** The runtime for a Durable Object: its requests share sockets, but no timer keeps it running between requests. */
 export const durableObjectRuntime: Runtime = {
   clock,
-  random: Math.random,
+  random: randomRatio,
   uniqueId,
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,

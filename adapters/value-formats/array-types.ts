@@ -8,6 +8,7 @@
 import type { RawRow, Result } from "../../src/model/result.ts";
 import { isUserDefinedType } from "../postgres/types/type-oids.ts";
 import { typeQuery, UserDefinedTypes } from "../postgres/types/user-defined-types.ts";
+import { epochMs } from "../runtimes/prerender.ts";
 
 /** After a restore, an OID may belong to another type (the duration is our choice). */
 const MAX_AGE_MS = 60_000;
@@ -24,9 +25,9 @@ export class ArrayCatalog {
   ): Promise<readonly Result<unknown>[]> {
     const types = results.flatMap(ownTypesOf);
     if (types.length === 0) return results;
-    if (Date.now() - this.#since > MAX_AGE_MS) {
+    if (epochMs() - this.#since > MAX_AGE_MS) {
       this.#known = new UserDefinedTypes();
-      this.#since = Date.now();
+      this.#since = epochMs();
     }
     const known = this.#known;
     const missing = [...new Set(types)].filter((type) => known.isNew(type));

@@ -13,6 +13,7 @@ import { PooledConnection } from "./pooled-connection.ts";
 import { type PooledOptions, problemsOf } from "./options.ts";
 import { readOutcome } from "./rpc-messages.ts";
 import { connectionFailure } from "../../postgres/protocol/failure.ts";
+import { randomRatio } from "../../runtimes/prerender.ts";
 
 /** A connector that sends statements through pool objects: Durable Objects that hold the database connections. */
 export interface PooledConnector extends Connector {
@@ -103,7 +104,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     async connect({ waitUntil, signal }): Promise<Connection> {
       if (signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
       if (problems.length > 0 || endpoint === undefined) throw misconfigured(problems);
-      const shard = Math.floor(Math.random() * shards);
+      const shard = Math.floor(randomRatio() * shards);
       return new PooledConnection({ endpoint, stub: () => stubOf(endpoint, shard), waitUntil });
     },
     async stats(): Promise<readonly PoolStats[]> {

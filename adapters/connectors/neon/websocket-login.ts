@@ -16,6 +16,8 @@ import type { NeonTarget, WebSocketClass } from "./options.ts";
 import { answerScram } from "./scram.ts";
 import { DriverWebSocket, type WebSocketListener } from "./websocket.ts";
 import { type ServerFacts, WebSocketSession } from "./websocket-session.ts";
+import { mayPrerender } from "../../runtimes/prerender.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** What a login needs. */
 export interface Login {
@@ -45,6 +47,8 @@ export function webSocketOf({ webSocket }: NeonTarget): WebSocketClass {
  */
 export async function openWebSocketSession(login: Login): Promise<WebSocketSession> {
   const Client = await login.deadline.race(loadDriver());
+  // A new WebSocket draws random bytes, which Next.js allows only in a later task.
+  if (mayPrerender()) await login.deadline.race(pause(1));
   const { protocol, hostname } = new URL(login.target.webSocketUrl);
   const isPipelined = protocol === "wss:" &&
     (login.facts.asksForCleartext ?? NEON_HOST.test(hostname));

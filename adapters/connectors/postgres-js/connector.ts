@@ -26,6 +26,8 @@ import {
 } from "./instance.ts";
 import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { MAX_PARAMS } from "./values.ts";
+import { mayPrerender } from "../../runtimes/prerender.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
 export function connectorOver(target: PostgresJsTarget): Connector {
@@ -60,6 +62,8 @@ function connectTo(given: PostgresJsTarget): Connector["connect"] {
     const deadline = new ConnectDeadline(options);
     let connection: PostgresJsConnection | undefined;
     try {
+      // postgres.js calls `Math.random` for a new connection, which Next.js allows only in a later task.
+      if (mayPrerender()) await deadline.race(pause(1));
       const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);
       const target = await withPassword({ ...given, url }, deadline);
       connection = new PostgresJsConnection({

@@ -22,6 +22,7 @@ import type { RemoteTarget } from "./options.ts";
 import { statementBody } from "./parameters.ts";
 import type { RemoteRole } from "./remote-role.ts";
 import { RequestSlot } from "../http-shared/request-slot.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /**
  * Matches a statement that begins a transaction, which is refused because a transaction cannot span requests. The
@@ -125,14 +126,14 @@ export class RemoteConnection implements Connection {
     read: (json: unknown) => T,
   ): Promise<T> {
     const target = this.#target;
-    if (!raw && target.dialect === "postgres" && Date.now() >= (target.untypedUntil ?? 0)) {
+    if (!raw && target.dialect === "postgres" && epochMs() >= (target.untypedUntil ?? 0)) {
       try {
         return await this.#start(() => prepare(true), read);
       } catch (error) {
         const isUnknown = error instanceof Failure && error.code === "MALFORMED" &&
           error.judged?.executed === "no" && error.message.includes("typed");
         if (!isUnknown) throw error;
-        target.untypedUntil = Date.now() + UNTYPED_MS;
+        target.untypedUntil = epochMs() + UNTYPED_MS;
       }
     }
     return await this.#start(() => prepare(false), read);

@@ -10,6 +10,7 @@ import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
 import { isKnown } from "../../../src/statement/functions/known-functions.ts";
 import { effectsByKeywords, type StateEffects } from "../../../src/statement/session/code.ts";
 import { namesIn } from "./names.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /** The age at which a name is looked up again, to notice other processes' migrations. All limits are our choice. */
 const MAX_AGE_MS = 30_000;
@@ -55,7 +56,7 @@ export class Catalog {
 
   /** Whether a lookup has just failed or was slow, so that statements should not wait for another. */
   get isPaused(): boolean {
-    return Date.now() < this.#cache.pausedUntil;
+    return epochMs() < this.#cache.pausedUntil;
   }
 
   /** Answers from the cache, and refreshes it in the background. At twice its age, a name counts as not cached. */
@@ -63,7 +64,7 @@ export class Catalog {
     const { totals, entries } = this.#cache;
     let total = totals.get(names);
     if (total === undefined) totals.set(names, total = totalOf(names, entries));
-    const ageMs = Date.now() - total.askedAt;
+    const ageMs = epochMs() - total.askedAt;
     if (ageMs < MAX_AGE_MS || total.askedAt > 0 && this.isPaused) return total;
     if (ageMs > 2 * MAX_AGE_MS) return undefined;
     void this.#enqueue(names);
@@ -95,7 +96,7 @@ export class Catalog {
   }
 
   async #load(names: readonly string[], ask: Ask): Promise<Entries | undefined> {
-    const cache = this.#cache, start = Date.now();
+    const cache = this.#cache, start = epochMs();
     if (cache.entries.size > MAX_NAMES) this.noteChange();
     const { entries } = cache;
     for (let i = 0; i < MAX_QUERIES; i++) {
@@ -114,9 +115,9 @@ export class Catalog {
       }
       due.forEach((name, at) => entries.set(name, entryOf(name, rows[at] ?? [], start)));
       cache.totals = new WeakMap();
-      if (Date.now() - start > TIMEOUT_MS / 2) cache.pausedUntil = Date.now() + PAUSE_MS;
+      if (epochMs() - start > TIMEOUT_MS / 2) cache.pausedUntil = epochMs() + PAUSE_MS;
     }
-    cache.pausedUntil = Date.now() + PAUSE_MS;
+    cache.pausedUntil = epochMs() + PAUSE_MS;
     return undefined;
   }
 }
@@ -126,7 +127,7 @@ function emptyEntry(askedAt: number): Entry {
 }
 
 function totalOf(names: readonly string[], entries: Entries): Entry {
-  const total = emptyEntry(Infinity), reached = new Set(names), now = Date.now();
+  const total = emptyEntry(Infinity), reached = new Set(names), now = epochMs();
   for (const name of reached) {
     const entry = entries.get(name) ?? emptyEntry(0);
     total.sets ||= entry.sets;

@@ -14,6 +14,7 @@ import { firstRow, isRefusal, jsonArray, type RunQuery } from "./internal-query.
 import { TransactionBlocks } from "./transaction-blocks.ts";
 import { evictOldest } from "../protocol/evict-oldest.ts";
 import { CATALOG_VALID_MS, MAX_REFUSED } from "./limits.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /**
  * The functions in internal queries that a server may lack, or deny to a role. They must have no overloads, because
@@ -97,7 +98,7 @@ export class Refusals {
 
   /** Whether the privileges are to be looked up, for the first time or again. */
   get isExpired(): boolean {
-    return Date.now() - this.#catalogReadAt >= CATALOG_VALID_MS;
+    return epochMs() - this.#catalogReadAt >= CATALOG_VALID_MS;
   }
 
   /** Reloads the privileges from the catalog, if they have expired. */
@@ -190,7 +191,7 @@ export class Refusals {
 
   #storeDenied([denied]: readonly unknown[]): void {
     this.#denied = typeof denied === "string" ? denied.split(",") : [];
-    this.#catalogReadAt = Date.now();
+    this.#catalogReadAt = epochMs();
   }
 }
 

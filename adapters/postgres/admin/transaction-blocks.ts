@@ -8,6 +8,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { RunQuery } from "./internal-query.ts";
 import { PRESUMED_MS } from "./limits.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /** A connection on which holdfast begins a transaction of its own. */
 export interface TransactingConnection {
@@ -27,7 +28,7 @@ export class TransactionBlocks {
   #refusedUntil = -Infinity;
 
   get areRefused(): boolean {
-    return Date.now() < this.#refusedUntil;
+    return epochMs() < this.#refusedUntil;
   }
 
   /** Sends a BEGIN. Rejects with its `Failure`, and closes the connection if transaction blocks are refused. */
@@ -40,7 +41,7 @@ export class TransactionBlocks {
         this.#refusedUntil = Infinity;
         connection.destroy();
       } else if (!this.#wasAllowed && isClosedByPeer(error) && connection.missesRefusal?.()) {
-        this.#refusedUntil = Date.now() + PRESUMED_MS;
+        this.#refusedUntil = epochMs() + PRESUMED_MS;
       }
       throw error;
     }

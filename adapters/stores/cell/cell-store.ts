@@ -27,6 +27,7 @@ import { throwIfAborted, unlessAborted } from "./abortable.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { backoffMs, nthDraw } from "../../../src/time/backoff.ts";
 import { pause } from "../../wire/wait.ts";
+import { randomRatio } from "../../runtimes/prerender.ts";
 
 /** The limit on syncs per second of all processes together (our choice). Each sync rewrites the same value. */
 export const MAX_SYNCS_PER_SECOND = 50;
@@ -166,7 +167,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
   const method = <I, T>(operationFor: (input: I) => StoreOperation<T>) =>
   (
     input: I,
-    { rules = CLUSTER_DEFAULTS, random = Math.random(), signal }: Partial<StoreTerms> = {},
+    { rules = CLUSTER_DEFAULTS, random = randomRatio(), signal }: Partial<StoreTerms> = {},
   ): Promise<T> => {
     const syncsPerSecond = Math.min(rules.syncsPerSecond, MAX_SYNCS_PER_SECOND);
     const context: StepContext = { random, rules: { ...rules, syncsPerSecond } };

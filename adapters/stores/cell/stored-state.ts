@@ -12,6 +12,7 @@ import { StoreError } from "../../../src/errors.ts";
 import { SHARED_STATE_FORMAT } from "../../../src/model/shared-state.ts";
 import type { CellValue } from "./cell.ts";
 import { parseJson } from "../../wire/exact-json.ts";
+import { randomUuid } from "../../runtimes/prerender.ts";
 
 /** The largest difference between clocks that counts as skew (our choice). Beyond it, one clock is treated as wrong. */
 export const MAX_SKEW_MS = 60_000;
@@ -42,7 +43,7 @@ export function readStoredState(
   if (cluster) return { cluster, now: resolveTime(lastReportTime(cluster), now) };
   const format = fieldsOf(parseJson(text))?.v;
   if (typeof format === "number" && format > SHARED_STATE_FORMAT) throw newerFormatError(store);
-  return { cluster: emptyCluster(crypto.randomUUID()), now };
+  return { cluster: emptyCluster(randomUuid()), now };
 }
 
 /**

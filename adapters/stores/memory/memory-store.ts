@@ -17,6 +17,7 @@ import {
 } from "../cell/store-operation.ts";
 import { throwIfAborted } from "../cell/abortable.ts";
 import { createLeases } from "./leases.ts";
+import { randomRatio, randomUuid } from "../../runtimes/prerender.ts";
 
 /** The options of `memoryStore()`. */
 export interface MemoryStoreOptions {
@@ -40,12 +41,12 @@ export function memoryStore({ clock = performance }: MemoryStoreOptions = {}): L
   const method = <I, T>(operationFor: (input: I) => StoreOperation<T>) =>
   async (
     input: I,
-    { rules = CLUSTER_DEFAULTS, random = Math.random(), signal }: Partial<StoreTerms> = {},
+    { rules = CLUSTER_DEFAULTS, random = randomRatio(), signal }: Partial<StoreTerms> = {},
   ): Promise<T> => {
     throwIfAborted(NAME, signal);
     const { event, answer } = operationFor(input);
     const now = clock.now();
-    const before = cluster ?? emptyCluster(crypto.randomUUID());
+    const before = cluster ?? emptyCluster(randomUuid());
     cluster = stepSharedState(before, event, now, { random, rules });
     return structuredClone(answer(cluster, before, { now, rules }));
   };

@@ -26,6 +26,7 @@ import { readCopy, writeCopy } from "./copy.ts";
 import type { KvNamespace } from "./namespace.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { Inspector, kindOf, objectWith } from "../../../src/ports/inspector.ts";
+import { epochMs, randomRatio } from "../../runtimes/prerender.ts";
 
 /** The options of `workersKv()`. */
 export interface WorkersKvOptions {
@@ -103,15 +104,15 @@ export function workersKv(
     const report = readReport(input);
     if (report === undefined) throw new StoreError("The workers-kv store was given no report.");
     const rules = withSlowerSyncs(terms?.rules ?? CLUSTER_DEFAULTS, cacheTtl);
-    const random = terms?.random ?? Math.random();
+    const random = terms?.random ?? randomRatio();
     // The claim of an alert follows the write of its change, and no later sync may come.
     const isClaim = report.alert !== undefined;
-    if (isClaim && Date.now() - writtenAt < WRITE_EVERY_MS) {
+    if (isClaim && epochMs() - writtenAt < WRITE_EVERY_MS) {
       await pause(WRITE_EVERY_MS, terms?.signal);
     }
     const text = await read("state");
     const { cluster, now } = newer(
-      readStoredState({ text, mark: "", now: Date.now() }, NAME),
+      readStoredState({ text, mark: "", now: epochMs() }, NAME),
       local,
     );
     const context = { now, step: { random, rules } };
@@ -150,9 +151,9 @@ export function workersKv(
     copy: {
       async read(): Promise<Snapshot | undefined> {
         const text = await read("copy");
-        return text === undefined ? undefined : readCopy(text, Date.now());
+        return text === undefined ? undefined : readCopy(text, epochMs());
       },
-      write: (snapshot) => write("copy", writeCopy(snapshot, Date.now())),
+      write: (snapshot) => write("copy", writeCopy(snapshot, epochMs())),
     },
   };
 }

@@ -8,6 +8,7 @@ import type { HoldfastEvent, Observer } from "../../../mod.ts";
 import { isAtLeast, levelOf, type LogLevel } from "./level.ts";
 import { withoutRepeats } from "./repeats.ts";
 import { sentenceOf } from "./event-message.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /** The options of `toLog()`. */
 export interface LogOptions {
@@ -60,7 +61,7 @@ export function toLog(options: LogOptions = {}): Observer {
 function formatLine(event: HoldfastEvent, level: LogLevel, times: number): string {
   const { type, ...fields } = event;
   const line: LogLine = {
-    time: new Date().toISOString(),
+    time: new Date(epochMs()).toISOString(),
     level,
     event: type,
     message: sentenceOf(event) + (times === 0 ? "" : ` (and ${times} more like it)`),

@@ -16,6 +16,7 @@ import {
 } from "@opentelemetry/api";
 import { isHoldfastError, type Trace, type TracedAttempt } from "../../../mod.ts";
 import { errorAttributes } from "./attributes.ts";
+import { epochMs } from "../../runtimes/prerender.ts";
 
 /** The data needed to start a call's span. */
 export interface SpanInit {
@@ -33,7 +34,7 @@ export class CallSpan implements Trace {
   readonly #span: Span;
   readonly #onEnd: SpanInit["onEnd"];
   /** The start time comes from the wall clock. Durations come from the monotonic clock, which cannot jump. */
-  readonly #startedAt = Date.now();
+  readonly #startedAt = epochMs();
   readonly #monotonicStart = performance.now();
   readonly context: Context;
   readonly isTransaction: boolean;

@@ -10,6 +10,7 @@
 import type { BindValue } from "../../protocol/frontend.ts";
 import { wordsIn } from "../../../../src/statement/lexer.ts";
 import { UUID } from "../../types/type-oids.ts";
+import { randomUuid } from "../../../runtimes/prerender.ts";
 
 /** The values of a Bind and the declared types of its Parse, with the nonce. */
 export function withNonce(
@@ -22,5 +23,5 @@ export function withNonce(
   const isUsed = text.includes(next) &&
     wordsIn(text).includes(next);
   if (isUsed) return [values, declared];
-  return [[...values, crypto.randomUUID()], [...values.map((_, i) => declared[i] ?? 0), UUID]];
+  return [[...values, randomUuid()], [...values.map((_, i) => declared[i] ?? 0), UUID]];
 }

@@ -13,6 +13,7 @@ import { typeHint } from "../../types/typed-value.ts";
 import type { TextFacts } from "../sql/text-facts.ts";
 import { nodeModule } from "../../protocol/node-modules.ts";
 import { MAX_AGE_MS } from "../limits.ts";
+import { epochMs, randomUuid } from "../../../runtimes/prerender.ts";
 
 /** The parameter types of a statement, for one combination of JavaScript value types. Plain data. */
 export interface Description {
@@ -42,7 +43,7 @@ export function schemaVersion(): string {
 
 /** Invalidates every description. */
 export function schemaChanged(): void {
-  version = crypto.randomUUID();
+  version = randomUuid();
 }
 
 /** Whether the description is still valid. `Math.abs` covers a clock that was set back. */
@@ -90,7 +91,7 @@ export class Descriptions {
 
   clear(): void {
     this.generation++;
-    this.#salt = crypto.randomUUID();
+    this.#salt = randomUuid();
     this.#byKey.clear();
   }
 
@@ -100,7 +101,7 @@ export class Descriptions {
    * `MAX_AGE_MS`, and after `clear`.
    */
   poolerMark(settings: string): string {
-    const all = [Math.floor(Date.now() / MAX_AGE_MS), version].join() + this.#salt + settings;
+    const all = [Math.floor(epochMs() / MAX_AGE_MS), version].join() + this.#salt + settings;
     const hash = nodeModule("crypto").createHash("sha256").update(all).digest("hex");
     // On a line of its own: the text may end in a comment.
     return `\n-- ${hash.slice(0, 16)}`;

@@ -17,6 +17,7 @@ import {
   type ParseSettings,
   type TextExecution,
 } from "./parse-settings.ts";
+import { randomUuid } from "../../../runtimes/prerender.ts";
 
 /**
  * Whether the settings include a time zone. The server's reports do not show a transaction-local zone that ends before
@@ -72,7 +73,7 @@ export class SessionTracker {
     isInTransaction: boolean,
   ): void {
     if (changes.length === 0) return;
-    const unique = crypto.randomUUID();
+    const unique = randomUuid();
     this.#sent.push({ changes, params: [...params], isInTransaction, hasFailed: false, unique });
     this.#isWatching = true;
     this.#assume(this.#sent.reduce(afterRun, this.#settings));
