@@ -9,10 +9,12 @@ import type { Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Attempt } from "./attempt.ts";
 import { EarlyAttempt } from "./early-attempt.ts";
+import { GatedAttempt } from "./gated-attempt.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
 
 export function createAttempt<R>(endpoint: HealthEndpoint, operation: Operation): Attempt<R> {
   const pool = operation.scope.poolOf(endpoint);
+  if (endpoint.connector.gate !== undefined) return new GatedAttempt(endpoint, operation, pool);
   const lane = pool.pipelines.isOn ? laneOf(operation, pool) : "alone";
   const mayBeEarly = "earlyReads" in pool;
   if (lane === "alone" && !mayBeEarly) return new Attempt(endpoint, operation, pool);
