@@ -33,6 +33,7 @@ import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, type NeonTarget, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
+import { prerenderGate } from "../http-shared/prerender-gate.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
 export type { ClientOptions };
@@ -99,6 +100,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     name: "neon",
     dialect: "postgres",
     transport: "http",
+    ...prerenderGate(),
     // The declared type stays `true`, because programs may depend on it.
     transactions: target.hasSessions as true,
     places: true,

@@ -33,6 +33,7 @@ import {
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
 import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { prerenderGate } from "../http-shared/prerender-gate.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
@@ -109,6 +110,7 @@ function connectorTo(
     name: "planetscale",
     dialect: "mysql",
     transport: "http",
+    ...prerenderGate(),
     transactions: true,
     problems,
     // All branches of a region have one host, where the user's name selects the branch.

@@ -34,6 +34,7 @@ import { connectLazily, refuseToConnect } from "../../postgres/config/raw-option
 import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type RemoteTarget } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";
+import { prerenderGate } from "../http-shared/prerender-gate.ts";
 
 export type { RemoteFetch, RemoteOptions } from "./options.ts";
 
@@ -64,6 +65,7 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     name: "remote",
     dialect: target.dialect,
     transport: "http",
+    ...prerenderGate(),
     transactions: false,
     batches: true,
     problems,

@@ -51,8 +51,12 @@ export class NextApplication implements Disposable {
     writeFileSync(join(this.folder, ".env"), lines.join(""), { flag: "a" });
   }
 
-  async build(): Promise<void> {
-    const { code, stdout, stderr } = await run("node", [NEXT, "build"], this.folder);
+  async build(nodeOptions: readonly string[] = []): Promise<void> {
+    const { code, stdout, stderr } = await run(
+      "node",
+      [...nodeOptions, NEXT, "build"],
+      this.folder,
+    );
     this.output += stdout + stderr;
     if (code !== 0) throw new Error(`next build: ${this.output}`);
   }

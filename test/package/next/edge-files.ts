@@ -90,13 +90,3 @@ export function middleware(request: Request, event: unknown) {
   return handlers[new URL(request.url).pathname](request, event);
 }`,
 };
-
-/** A script for `node --require`, which leads TLS for each host to the port of its stand-in. Any other host fails. */
-export function redirectingTls(ports: Readonly<Record<string, number>>): string {
-  return `require("node:tls").connect = ({ host }) => {
-  const port = ${JSON.stringify(ports)}[host];
-  if (port === undefined) throw new Error(host + " has no stand-in");
-  const socket = require("node:net").connect(port, "127.0.0.1", () => socket.emit("secureConnect"));
-  return socket;
-};`;
-}

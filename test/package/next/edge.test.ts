@@ -1,22 +1,18 @@
 /** Edge routes and middleware under `next build` and `next start`, against the stand-ins for Neon, PlanetScale and Upstash. */
 
-import { Redis } from "ioredis";
+import type { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { startDouble } from "../../adapters/connectors/neon/double.ts";
 import { planetscaleGround } from "../../adapters/connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../adapters/connectors/planetscale/mysql.ts";
-import { startFar } from "../../adapters/connectors/remote/far.ts";
-import { startRedis, whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
-import { startUpstash } from "../../adapters/stores/redis/upstash-server.ts";
+import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
 import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { blocksIn } from "../docs/blocks.ts";
 import { NextApplication, whyNoNext } from "./application.ts";
-import { EDGE_FILES, HANDLERS, redirectingTls } from "./edge-files.ts";
+import { EDGE_FILES, HANDLERS } from "./edge-files.ts";
+import { startStandIns, TO_STAND_INS } from "./stand-ins.ts";
 
 const missing = whyNoCluster() ?? whyNoNext() ?? whyNoMysql() ?? whyNoRedis();
 if (missing) console.error(missing);
-
-const NEON_HOST = "ep-main.eu-central-1.aws.neon.tech";
 
 function schemaOf(page: string): string {
   return blocksIn(`docs/${page}.md`).find(({ language }) => language === "sql")?.text ?? "";
@@ -33,37 +29,15 @@ describe.skipIf(missing)(`the edge runtime of Next.js ${missing ?? ""}`, () => {
       await startCluster({ replicas: 0, auth: "scram-sha-256", password: "pw" }),
     );
     await cluster.primary.migrate(schemaOf("neon"));
-    const neon = resources.use(await startDouble(cluster.primary.port));
-    neon.login = "neon";
-    const far = resources.use(await startFar(cluster));
-    const redisServer = resources.adopt(await startRedis(), ({ stop }) => stop());
-    redis = resources.adopt(new Redis(redisServer.url), (client) => client.disconnect());
-    const upstash = await startUpstash(([command = "", ...args]) => redis.call(command, ...args));
-    resources.defer(upstash.stop);
-    const { username, password, port } = new URL(planetscale.double.url());
-
     app = resources.use(new NextApplication());
     await app.install(
       ["node_modules", "package.json", "tsconfig.json"],
       ["@neondatabase/serverless", "@upstash/redis", "uncrypto", "drizzle-orm"],
     );
-    app.write({
-      ...EDGE_FILES,
-      "hosts.cjs": redirectingTls({
-        [NEON_HOST]: neon.port,
-        [NEON_HOST.replace("ep-main", "api")]: neon.port,
-        "aws.connect.psdb.cloud": Number(port),
-        "db.example.com": far.port,
-        "shop.upstash.io": Number(new URL(upstash.url).port),
-      }),
-    });
-    app.setVariables({
-      NEON_URL: `postgresql://${cluster.user}:pw@${NEON_HOST}/postgres?sslmode=require`,
-      PLANETSCALE_URL: `mysql://${username}:${password}@aws.connect.psdb.cloud/app`,
-      UPSTASH_TOKEN: upstash.token,
-    });
+    app.write(EDGE_FILES);
+    redis = await startStandIns(resources, app, cluster, planetscale.double.url());
     await app.build();
-    url = await app.start(["--require", "./hosts.cjs"]);
+    url = await app.start(TO_STAND_INS);
   }, 900_000);
   afterAll(() => resources.disposeAsync());
 

@@ -1,0 +1,77 @@
+/** With `cacheComponents`, `next build` accepts a query under `<Suspense>`, with every connector and entry point. */
+
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { connect as connectMysql } from "../../../adapters/connectors/planetscale/mod.ts";
+import { connect } from "../../../adapters/postgres/mod.ts";
+import { planetscaleGround } from "../../adapters/connectors/planetscale/ground.ts";
+import { whyNoMysql } from "../../adapters/connectors/planetscale/mysql.ts";
+import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
+import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { NextApplication, whyNoNext } from "./application.ts";
+import { CACHE_COMPONENTS_FILES, SCENARIO_NAMES } from "./cache-components-files.ts";
+import { startStandIns, TO_STAND_INS } from "./stand-ins.ts";
+
+const missing = whyNoCluster() ?? whyNoNext() ?? whyNoMysql() ?? whyNoRedis();
+if (missing) console.error(missing);
+
+const SCHEMA = ["create table notes (body text)", "insert into notes values ('built')"];
+const FUNCTION = "create function note() returns text language sql as 'table notes'";
+const CHANGE = "update notes set body = 'changed'";
+const PACKAGES = [
+  "@neondatabase/serverless",
+  "@opentelemetry/api",
+  "@upstash/redis",
+  "uncrypto",
+  "drizzle-orm",
+  "kysely",
+  "postgres",
+];
+const PG_PACKAGES =
+  ("pg pg-connection-string pg-int8 pg-pool pg-protocol pg-types pgpass postgres-array " +
+    "postgres-bytea postgres-date postgres-interval split2 xtend").split(" ");
+
+describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => {
+  const planetscale = planetscaleGround(SCHEMA);
+  const resources = new AsyncDisposableStack();
+  let app: NextApplication;
+  let url = "";
+  beforeAll(async () => {
+    const settings = { max_connections: "300" };
+    const cluster = resources.use(
+      await startCluster({ replicas: 1, auth: "scram-sha-256", password: "pw", settings }),
+    );
+    const [PRIMARY_URL = "", REPLICA_URL = ""] = cluster.nodes.map((node) => node.url());
+    await cluster.primary.migrate([...SCHEMA, FUNCTION].join(";"));
+    await using db = connect(PRIMARY_URL);
+    await db.tokens.prepare();
+    await cluster.waitCaughtUp();
+
+    app = resources.use(new NextApplication());
+    await app.install(["node_modules", "package.json"], [...PACKAGES, ...PG_PACKAGES]);
+    app.write(CACHE_COMPONENTS_FILES);
+    app.setVariables({ PRIMARY_URL, REPLICA_URL });
+    await startStandIns(resources, app, cluster, planetscale.double.url());
+    await app.build(TO_STAND_INS);
+
+    await using mysql = connectMysql(planetscale.double.url());
+    await mysql.query(CHANGE);
+    await db.query(CHANGE);
+    await cluster.waitCaughtUp();
+    url = await app.start(TO_STAND_INS);
+  }, 900_000);
+  afterAll(() => resources.disposeAsync());
+
+  test.each(SCENARIO_NAMES)("%s: only the cached function keeps the build's rows", async (name) => {
+    const page = await (await fetch(url + name)).text();
+    expect(page.match(/(?<=<p>)[^<]*/g)?.sort()).toEqual([
+      "cached built",
+      "fresh changed",
+      "warm changed",
+    ]);
+  });
+
+  test("neither the build nor the server prints an error or a warning", () => {
+    // Next.js holds back the `fetch` of Upstash's client while it prerenders, and calls go on without the store.
+    expect(app.output).not.toMatch(/Error|holdfast: (?!the redis store)/);
+  });
+});
