@@ -64,8 +64,7 @@ function waitUntil(work: Promise<unknown>): void {
   builtinModule<Required<Runtime>>("cloudflare:workers")?.waitUntil?.(work);
 }
 
-/** The runtime for a Durable Object: its requests share sockets, but no timer keeps it running between requests. */
-export const durableObjectRuntime: Runtime = {
+const workerdRuntime: Omit<Runtime, "persistentIO"> = {
   clock,
   random: randomRatio,
   uniqueId,
@@ -75,17 +74,19 @@ export const durableObjectRuntime: Runtime = {
   bodyIn: replaceBody,
   print,
   warn,
-  persistentIO: true,
   background: false,
   signer: webSigner,
 };
+
+/** The runtime for a Durable Object: its requests share sockets, but no timer keeps it running between requests. */
+export const durableObjectRuntime: Runtime = { ...workerdRuntime, persistentIO: true };
 
 /**
  * The runtime for Workers, where connections end with their request. Inside a Durable Object, this runtime treats the
  * object's lifetime as one long request.
  */
 export const workersRuntime: Runtime = {
-  ...durableObjectRuntime,
+  ...workerdRuntime,
   persistentIO: false,
   here,
   waitUntil,
