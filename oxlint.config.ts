@@ -381,7 +381,7 @@ const config: OxlintConfig = {
     }, {
       regex:
         "^(?:\\.\\./)+(?:alerts|cloudflare|command|connectors|copy|drizzle|http|kysely|postgres|requests|runtimes|session-reset|stores|telemetry|value-formats|wire)/",
-      allowImportNames: ["isFake"],
+      allowImportNames: ["isFake", "epochMs"],
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
     forbidImports(["adapters/pg/config/*.ts"], {
