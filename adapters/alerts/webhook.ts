@@ -11,7 +11,6 @@ import { readWebhook, type WebhookOptions, type WebhookSettings } from "./webhoo
 import { shortDigest } from "../../src/model/digest.ts";
 import { backoffMs } from "../../src/time/backoff.ts";
 import { pause, PLATFORM_CLOCK } from "../wire/wait.ts";
-import { epochMs, randomRatio, randomUuid } from "../runtimes/prerender.ts";
 
 /** The JSON body of a webhook request. */
 export interface WebhookPayload {
@@ -72,9 +71,9 @@ export function webhookWithRuntime(
 
 const DEFAULT_RUNTIME: WebhookRuntime = {
   fetch: (url, init) => fetch(url, init),
-  now: epochMs,
-  random: randomRatio,
-  unique: randomUuid,
+  now: () => Date.now(),
+  random: () => Math.random(),
+  unique: () => crypto.randomUUID(),
   after: (delayMs, callback) => PLATFORM_CLOCK.after(delayMs, callback),
 };
 

@@ -7,14 +7,13 @@
 
 import type { Context, MiddlewareHandler, Next } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../mod.ts";
-import { carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
+import { bookmarkSoon, carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
 import { honoExchange, respond } from "../requests/frameworks.ts";
 import { withBodyIn } from "../requests/lazy-body.ts";
 import { hasSettings, type RequestSettings, settingsOf } from "../requests/request-settings.ts";
 import { inRequest } from "../requests/same-request.ts";
 import { contextOf, type HonoSessionOptions } from "./session-of.ts";
-import { bookmarkSoon } from "../../src/dispatch/bookmark-cookie.ts";
 
 /** The Hono environment that declares `c.var.db`. Use it as `new Hono<SessionEnv>()`. */
 export interface SessionEnv {

@@ -7,6 +7,8 @@
 
 import { BOOKMARK_COOKIE, cookieMaxAge } from "../../src/dispatch/bookmark-cookie.ts";
 
+export { bookmarkSoon } from "../../src/dispatch/bookmark-cookie.ts";
+
 /** Selects the cookie `__Host-holdfast-bookmark`, the header `holdfast-bookmark`, or no bookmark. */
 export type BookmarkCarrier = "cookie" | "header" | "none";
 

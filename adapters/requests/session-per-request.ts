@@ -13,6 +13,7 @@ import type { Session } from "../../src/session.ts";
 import { readIn } from "../../src/sessions/lazy-result.ts";
 import {
   type BookmarkCarrier,
+  bookmarkSoon,
   carriedBy,
   headerFor,
   type ResponseHeader,
@@ -37,7 +38,6 @@ import {
   settingsOf,
 } from "./request-settings.ts";
 import { inRequest } from "./same-request.ts";
-import { bookmarkSoon } from "../../src/dispatch/bookmark-cookie.ts";
 
 /**
  * The options of {@link sessionPerRequest}: the defaults of each request's session, and how to carry the session's

@@ -9,7 +9,10 @@ import { pausedReplica } from "./paused-replica.ts";
 const NAME = "__Host-holdfast-bookmark";
 
 function jarWith(value?: string) {
-  return { get: () => value, set: vi.fn((_name: string, next: string) => void (value = next)) };
+  return {
+    get: () => value,
+    set: vi.fn<(name: string, next: string) => void>((_name, next) => void (value = next)),
+  };
 }
 
 describe.skipIf(whyNoCluster())("a session with a cookie jar", () => {
@@ -20,7 +23,7 @@ describe.skipIf(whyNoCluster())("a session with a cookie jar", () => {
   beforeEach(async () => {
     db = connect(urls(), { readPreference: "secondaryPreferred" });
     await write();
-    await expect.poll(seesWrites, { timeout: 30_000 }).toBe(false);
+    await vi.waitUntil(async () => !await seesWrites(), 30_000);
   });
   afterEach(() => db.close());
 
@@ -40,7 +43,9 @@ describe.skipIf(whyNoCluster())("a session with a cookie jar", () => {
       controller.abort();
       throw thrown;
     }, { cookies, signal: controller.signal })).rejects.toBe(thrown);
-    const handler = sessionPerRequest(db, (_: Request) => seesWrites(), { bookmark: "cookie" });
+    const handler = sessionPerRequest(db, (_request: Request) => seesWrites(), {
+      bookmark: "cookie",
+    });
     const headers = { cookie: `${NAME}=${cookies.get()}` };
     expect(await handler(new Request("https://shop.example/", { headers }))).toBe(true);
   });

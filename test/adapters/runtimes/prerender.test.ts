@@ -14,7 +14,7 @@ function replace(owner: object, name: string, value: () => unknown): Disposable 
 }
 
 test("the time is right and random values are distinct, without a call of Next.js's wrappers", () => {
-  const { now } = Date, wrapper = vi.fn();
+  const { now } = Date, wrapper = vi.fn<() => void>();
   using wrappers = new DisposableStack();
   wrappers.use(replace(Date, "now", wrapper));
   wrappers.use(replace(Math, "random", wrapper));
