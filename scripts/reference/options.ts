@@ -101,10 +101,19 @@ function numberOf({ name, doc }: Member): Option["number"] {
   return { default: value, low, high, unit };
 }
 
+/** The function that the generated rules of numeric options call, so that a bundle has their field names once. */
+const NUMERIC = `function numeric(
+  byDefault: number | undefined,
+  unit: NonNullable<Rule["unit"]>,
+  range: readonly [low: number, high: number],
+): Rule {
+  return { default: byDefault, unit, range };
+}`;
+
 /** The source text of an option's `Rule`. Numbers, booleans, words and functions need no reader. */
 function ruleOf({ number, code, type, doc }: Option): string {
   if (number !== undefined) {
-    return `{ default: ${number.default}, unit: "${number.unit}", range: [${number.low}, ${number.high}] }`;
+    return `numeric(${number.default}, "${number.unit}", [${number.low}, ${number.high}])`;
   }
   const value = /^\{(true|false|"\w+")\}/.exec(tagOf(doc, "default") ?? "")?.[1];
   const usual = value === undefined ? "" : `default: ${value}, `;
@@ -168,6 +177,7 @@ export function optionModules(): Record<string, string> {
       [
         'import type { Rule } from "../../ports/inspector.ts";',
         `type Group = ${groups.map(({ path }) => `"${path}"`).join(" | ")};`,
+        NUMERIC,
         `export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {\n${rules.join()} };`,
       ],
     ),
