@@ -17,7 +17,7 @@ import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
 import { createWebClock } from "./web-clock.ts";
-import { randomRatio } from "./prerender.ts";
+import { mayPrerender, randomRatio } from "./prerender.ts";
 
 /** The runtime for platforms with web-standard globals, where sockets and timers outlive a request. */
 export const webRuntime: Runtime = {
@@ -34,6 +34,7 @@ export const webRuntime: Runtime = {
   persistentIO: true,
   background: true,
   invocation: vercelInvocation,
+  mayPrerender,
   freezes: isLambda,
   instances: processInstances,
   signer: webSigner,

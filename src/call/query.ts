@@ -6,6 +6,7 @@
  */
 
 import { withCallerStack } from "../async/caller-stack.ts";
+import { wait } from "../async/wait.ts";
 import type { Answer, Result, Row } from "../model/result.ts";
 import { callerContext } from "../async/caller-context.ts";
 import { confirmByWrite, endedAtQuestion } from "./selection/check-role.ts";
@@ -83,6 +84,10 @@ async function run<R>(
   } catch (error) {
     // The BEGIN of a transaction is not a call of its own: the transaction reports when it gives up.
     if (isCounted) reportGivenUp(client, error, operation.attempts);
+    // As with a driver that tries to connect, an open circuit must not fail a page's prerendering.
+    if (operation.attempts === 0 && client.runtime.mayPrerender?.()) {
+      await wait(operation.scope, undefined, 1);
+    }
     throw isForCaller ? withCallerStack(error) : error;
   } finally {
     client.hooks.ended?.(operation.scope, operation);

@@ -85,6 +85,8 @@ export interface Runtime {
   readonly print?: (line: string) => void;
   /** Writes a warning. Absent: there are none. */
   readonly warn?: (line: string) => void;
+  /** @internal Whether Next.js may be prerendering. A call that then fails in the task that made it fails the build. */
+  readonly mayPrerender?: () => boolean;
   /** Makes a signer for a secret. Absent: nothing can be signed. */
   readonly signer?: (secret: string) => Signer;
   /** @internal A web stream or `Response` that is read inside `run`. `undefined`: binding its methods has to do. */

@@ -25,6 +25,7 @@ const RUNTIMES = [
   "instances",
   "async-local",
   "serverless",
+  "prerender",
 ].map((
   name,
 ) => join("adapters", "runtimes", `${name}.js`));

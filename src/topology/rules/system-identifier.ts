@@ -117,7 +117,7 @@ export function whyPassedOver(topology: Topology, member: Member): string | unde
   if (member.said?.report.role !== "primary" || member.absence !== undefined) return undefined;
   if (isForeign(topology, member)) return "it belongs to another cluster";
   if (member.role === "primary" || mayTakeWrites(topology, member)) return undefined;
-  return "it was given as a replica, and nothing shows that it belongs to the same cluster";
+  return "another endpoint is listed first or as the primary, and nothing shows that both are of the same cluster";
 }
 
 /**

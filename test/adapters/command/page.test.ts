@@ -49,7 +49,7 @@ test.skipIf(missing)(`the commands of docs/command.md run ${missing ?? ""}`, asy
   const start = (line: string) =>
     shell(line, project.folder, {
       DATABASE_URL: cluster.primary.url(),
-      REPLICAS_URL: cluster.replicas[0]?.url() ?? "",
+      REPLICA_URL: cluster.replicas[0]?.url() ?? "",
       HOLDFAST_URL: `${server.url}/db`,
       HOLDFAST_TOKEN: api.tokens.admin,
     });

@@ -115,6 +115,25 @@ const Fresh = async () => <p>{"fresh " + await notesOf(open())}</p>;
 export default () => <main><Suspense><Warm /></Suspense><Suspense><Fresh /></Suspense><Cached /></main>;`;
 }
 
+/** The cached function opens the circuit, so that the later calls are refused without any I/O. */
+const UNREACHABLE = `import { Suspense } from "react";
+import { Pool } from "holdfast/pg";
+import { connect } from "holdfast/postgres";
+
+const db = connect("postgres://app@%2Fno%2Ffolder/shop", { warnings: false });
+const read = (from) => from.query("select 1");
+const calls = [read, (db) => db.transaction(read), (db) => db.reserve(read), (db) => db.batch(["select 1"]),
+  (db) => Array.fromAsync(db.stream("select 1")), (db) => read(new Pool(db))];
+
+async function Cached() {
+  "use cache";
+  while (await read(db).catch(({ attempts }) => attempts) > 0);
+  return null;
+}
+const Call = async ({ call }) => <p>{await call(db).catch(() => "failed in " + (process.env.NEXT_PHASE ?? "a request"))}</p>;
+
+export default () => <main>{calls.map((call, key) => <Suspense key={key}><Call call={call} /></Suspense>)}<Cached /></main>;`;
+
 const ENTRIES = Object.entries(SCENARIOS).map(([name, [client, calls]]) =>
   `"${name}": { open: () => ${client}, calls: [${calls}] }`
 );
@@ -127,5 +146,6 @@ export const CACHE_COMPONENTS_FILES: Readonly<Record<string, string>> = {
   };`,
   "clients.js": `${CLIENTS}\nexport const scenarios = { ${ENTRIES.join(",\n")} };`,
   "app/layout.jsx": "export default ({ children }) => <html><body>{children}</body></html>;",
+  "app/unreachable/page.jsx": UNREACHABLE,
   ...Object.fromEntries(SCENARIO_NAMES.map((name) => [`app/${name}/page.jsx`, pageOf(name)])),
 };

@@ -70,6 +70,11 @@ describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => 
     ]);
   });
 
+  test("the error of an open circuit does not become a part of the build", async () => {
+    const page = await (await fetch(`${url}unreachable`)).text();
+    expect(page.match(/(?<=<p>)[^<]*/g)).toEqual(Array(6).fill("failed in a request"));
+  });
+
   test("neither the build nor the server prints an error or a warning", () => {
     // Next.js holds back the `fetch` of Upstash's client while it prerenders, and calls go on without the store.
     expect(app.output).not.toMatch(/Error|holdfast: (?!the redis store)/);
