@@ -14,7 +14,7 @@ import { PipelinedAttempt } from "./pipelined-attempt.ts";
 
 export function createAttempt<R>(endpoint: HealthEndpoint, operation: Operation): Attempt<R> {
   const pool = operation.scope.poolOf(endpoint);
-  if (endpoint.connector.gate !== undefined) return new GatedAttempt(endpoint, operation, pool);
+  if (endpoint.connector.gate?.isNeeded()) return new GatedAttempt(endpoint, operation, pool);
   const lane = pool.pipelines.isOn ? laneOf(operation, pool) : "alone";
   const mayBeEarly = "earlyReads" in pool;
   if (lane === "alone" && !mayBeEarly) return new Attempt(endpoint, operation, pool);

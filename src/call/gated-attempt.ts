@@ -15,7 +15,7 @@ export class GatedAttempt<R> extends Attempt<R> {
     if (!gate || leavesPlace || operation.pinnedConnection?.lease) return super.acquire();
     timer.waitsFrom(timer.runAt);
     timer.set(operation.now);
-    void (operation.context?.(gate) ?? gate()).then((failure) => {
+    void (operation.context?.(gate.pass) ?? gate.pass()).then((failure) => {
       if (this.isSettled) return;
       if (failure !== undefined) return this.fail(failure);
       const lease = (operation.native?.owner ?? pool).acquire(this, pool.clock.now());

@@ -432,8 +432,8 @@ export interface Connector {
   readonly dialect: Dialect;
   /** `http`: a connection serves one call, whose statements run in the asynchronous context of their caller. */
   readonly transport: "http" | "socket";
-  /** @internal Pending while a framework would hold back the caller's request. A failure ends the attempt. */
-  readonly gate?: () => Promise<Failure | undefined>;
+  /** @internal `pass` is pending while a framework would hold back the caller's request. A failure ends the attempt. */
+  readonly gate?: { isNeeded(): boolean; readonly pass: () => Promise<Failure | undefined> };
   /** Whether a connection supports transactions over several statements. */
   readonly transactions: boolean;
   /** Whether its connections have `runBatch`. @default {false} */

@@ -11,13 +11,20 @@ import { mayPrerender } from "../../runtimes/prerender.ts";
 import { uncached } from "../../wire/uncached.ts";
 import { frameworkSignal } from "./framework-signal.ts";
 
-declare const process: { readonly env: { readonly __NEXT_CACHE_COMPONENTS?: unknown } };
+/** Next.js puts the `AsyncLocalStorage` of the current render on its `fetch`. */
+interface NextFetch {
+  __nextGetStaticStore?(): {
+    getStore(): { readonly cacheComponentsEnabled?: boolean } | undefined;
+  };
+}
 
-/** The `gate` of an HTTP connector, if Next.js has bundled it with `cacheComponents` (its `define-env.ts`). */
+/** The `gate` of an HTTP connector, under Next.js. */
 export function prerenderGate(): Pick<Connector, "gate"> {
-  const isNeeded = mayPrerender() && typeof process === "object" &&
-    process.env.__NEXT_CACHE_COMPONENTS;
-  return isNeeded ? { gate: fetchNothing } : {};
+  return mayPrerender() ? { gate: { isNeeded: hasCacheComponents, pass: fetchNothing } } : {};
+}
+
+function hasCacheComponents(): boolean {
+  return (fetch as NextFetch).__nextGetStaticStore?.().getStore()?.cacheComponentsEnabled === true;
 }
 
 /** Next.js treats this request like a statement's, but it needs no network. */

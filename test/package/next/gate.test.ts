@@ -11,13 +11,15 @@ const connector = neon({
 });
 const WRITE = "update views set n = n + 1";
 
-test("without cacheComponents there is no gate", () => {
+test("without Next.js there is no gate", () => {
   expect(connector).not.toHaveProperty("gate");
 });
 
 test("calls that leave a place free skip the gate", async () => {
   const gate = vi.fn<() => Promise<undefined>>(() => Promise.resolve(undefined));
-  await using db = connect({ ...connector, gate }, { pool: { max: 3 } });
+  await using db = connect({ ...connector, gate: { isNeeded: () => true, pass: gate } }, {
+    pool: { max: 3 },
+  });
   await Promise.all([db.query(WRITE), db.query(WRITE)]);
   expect(gate).not.toHaveBeenCalled();
 });
@@ -25,7 +27,9 @@ test("calls that leave a place free skip the gate", async () => {
 test("a call at the gate holds no place, and fails as unsent at its deadline", async () => {
   const gate = vi.fn<() => Promise<undefined>>(() => Promise.resolve(undefined))
     .mockReturnValueOnce(new Promise(() => {}));
-  await using db = connect({ ...connector, gate }, { pool: { max: 1 } });
+  await using db = connect({ ...connector, gate: { isNeeded: () => true, pass: gate } }, {
+    pool: { max: 1 },
+  });
   expect(await Promise.allSettled([db.query(WRITE, [], { timeoutMs: 500 }), db.query(WRITE)]))
     .toMatchObject([{ reason: { executed: "no" } }, { value: { rowsAffected: 1 } }]);
 });
