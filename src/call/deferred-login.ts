@@ -1,7 +1,7 @@
 /**
  * A write behind a proxy that answers the login itself, and connects to its server only for a statement (Hyperdrive). Only
  * the proxy's error proves that the write has reached no server, so the write is not given up before that can come. Where
- * the wait is impossible or likely, a query checks the server first.
+ * the deadline comes sooner, or the server has failed lately, a query checks the server first.
  *
  * @module
  */

@@ -49,8 +49,8 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
   /** The texts that ran into their timeout, as behind a lock, and were not answered since. */
   readonly #blocked = new Set<object | undefined>();
   /**
-   * While texts are blocked, any other may need the same lock. So only one late caller of each text starts, until that is
-   * answered. The others would be cut off with it.
+   * While texts are blocked, any other may need the same lock. So one call of each text is a trial. Until that is
+   * answered, callers of the text that have used half their timeout are deferred: they would time out with it.
    */
   readonly #trials = new Map<object | undefined, "running" | "answered">();
   /** The mean time for which the last callers held their connection. */
