@@ -10,7 +10,7 @@ export {
   sessionMiddleware,
   sessionPerRequest,
   type SessionPerRequestOptions,
-} from "./adapters/requests/session-per-request.ts";
+} from "./adapters/integrations/requests/session-per-request.ts";
 export type { Holdfast } from "./src/holdfast.ts";
 export {
   type AvailabilitySystem,
@@ -198,6 +198,6 @@ export type { TickResult } from "./src/client/tick.ts";
 export type { FailoverReport } from "./src/failover/failover-report.ts";
 export type { BoundText, Isolation, TransactionTerms } from "./src/model/transaction.ts";
 export type { EventOf } from "./src/observability/event-bus.ts";
-export type { RequestSettings } from "./adapters/requests/request-settings.ts";
+export type { RequestSettings } from "./adapters/integrations/requests/request-settings.ts";
 
 export type * from "./src/entries/deprecated.ts";

@@ -97,7 +97,7 @@ function ownAdapterOnly(up: string): ImportPattern[] {
       // Everything but http-shared/ and wire/; and of the driver, its entry and its connector.
       regex: `^${up}(?:[a-gi-vx-z]|h[^t]|w[^i]|\\.\\./postgres/(?:mod|connector/))`,
       message:
-        "An adapter imports no other adapter (src/README.md, law 8), but for http-shared/ and the lower layers of adapters/postgres/.",
+        "An adapter imports no other adapter (src/README.md, law 8), but for http-shared/ and the lower layers of adapters/connectors/postgres/.",
     },
   ];
 }
@@ -105,9 +105,9 @@ function ownAdapterOnly(up: string): ImportPattern[] {
 /** One folder of the driver: it imports those before it, modules of the runtime, and no package. */
 function driverLayer(name: string, index: number): OxlintOverride {
   const above = DRIVER_LAYERS.slice(index + 1).map((other) => `**/../${other}/**`);
-  return forbidImports([`adapters/postgres/${name}/**/*.ts`], CORE_TYPES_ONLY, {
+  return forbidImports([`adapters/connectors/postgres/${name}/**/*.ts`], CORE_TYPES_ONLY, {
     group: [...above, "**/mod.ts", "**/connectors/*/*.ts", "!**/connectors/http-shared/*.ts"],
-    message: `${name}/ imports only the layers below it (adapters/postgres/README.md).`,
+    message: `${name}/ imports only the layers below it (adapters/connectors/postgres/README.md).`,
   }, {
     regex: "^(?:[^.n]|n[^o]|no[^d])",
     message: "The driver imports no package.",
@@ -177,7 +177,7 @@ const config: OxlintConfig = {
     },
     // The places whose work is to write there.
     {
-      files: ["adapters/alerts/console.ts", "adapters/telemetry/log/to-log.ts"],
+      files: ["adapters/telemetry/alerts/console.ts", "adapters/telemetry/log/to-log.ts"],
       rules: { "no-console": "off" },
     },
     // The core.
@@ -223,7 +223,7 @@ const config: OxlintConfig = {
     forbidImports(["src/entries/*.ts"], NO_PACKAGE, {
       regex: "^\\.\\./\\.\\./(?:[^a]|adapters/(?:[^r]|runtimes/(?:[^h]|h[^e])))",
       message:
-        "Outside src/, these files may import adapters/runtimes/here.ts only (src/README.md, law 8).",
+        "Outside src/, these files may import adapters/shared/runtimes/here.ts only (src/README.md, law 8).",
     }),
     forbidImports(["src/errors.ts"], NO_PACKAGE, {
       group: [
@@ -244,17 +244,17 @@ const config: OxlintConfig = {
         "!./src",
         "!./src/**",
         "!./adapters",
-        "!./adapters/requests",
-        "!./adapters/requests/*",
+        "!./adapters/integrations/requests",
+        "!./adapters/integrations/requests/*",
       ],
       message:
-        "mod.ts lists the names of src/ and adapters/requests/; another adapter is an entry of its own.",
+        "mod.ts lists the names of src/ and adapters/integrations/requests/; another adapter is an entry of its own.",
     }),
     // A part of the main entry, which every runtime loads.
-    forbidImports(["adapters/requests/*.ts"], NO_PACKAGE, {
+    forbidImports(["adapters/integrations/requests/*.ts"], NO_PACKAGE, {
       regex: "^\\.\\./(?:[^.rw]|\\.\\./[^s])",
       message:
-        "adapters/requests/ imports the core's own files, adapters/runtimes/ and adapters/wire/.",
+        "adapters/integrations/requests/ imports the core's own files, adapters/shared/runtimes/ and adapters/shared/web/.",
     }),
     // Law 8: an adapter needs the core's nouns, and nothing of another adapter.
     forbidImports(
@@ -286,7 +286,7 @@ const config: OxlintConfig = {
     }, ...ownAdapterOnly("\\.\\./").filter((pattern) => pattern !== CORE_TYPES_ONLY)),
     ...DRIVER_LAYERS.map(driverLayer),
     // Hyperdrive passes on the refused logins of Neon and of poolers, whose tables exist once.
-    forbidImports(["adapters/postgres/protocol/hyperdrive-errors.ts"], NO_PACKAGE, {
+    forbidImports(["adapters/shared/postgres/protocol/hyperdrive-errors.ts"], NO_PACKAGE, {
       ...CORE_TYPES_ONLY,
       group: [
         ...CORE_TYPES_ONLY.group ?? [],
@@ -326,7 +326,7 @@ const config: OxlintConfig = {
     ),
     // A Worker and its coordinator are put together here: the machine, its stores, its runtime, and a holdfast.
     forbidImports(
-      ["adapters/cloudflare/**/*.ts"],
+      ["adapters/integrations/cloudflare/**/*.ts"],
       NO_PACKAGE,
       {
         group: [
@@ -353,11 +353,12 @@ const config: OxlintConfig = {
       },
       {
         regex: "^\\.\\./(?:[a-qt-z]|r[^u]|s[^t]|stores/(?:[abe-vx-z]|c[^e]|d[^u]|w[^o]))",
-        message: "The Cloudflare entry imports adapters/runtimes, its two stores and stores/cell.",
+        message:
+          "The Cloudflare entry imports adapters/shared/runtimes, its two stores and stores/cell.",
       },
     ),
     // It stands in for a driver, and sends what tools wrote for that one.
-    forbidImports(["adapters/pg/**/*.ts"], {
+    forbidImports(["adapters/integrations/pg/**/*.ts"], {
       group: [
         "**/src/*",
         "**/src/*/**",
@@ -384,15 +385,15 @@ const config: OxlintConfig = {
       allowImportNames: ["isFake", "epochMs"],
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
-    forbidImports(["adapters/pg/config/*.ts"], {
+    forbidImports(["adapters/integrations/pg/config/*.ts"], {
       group: ["**/{connectors,stores,cloudflare}/**", "**/mod.ts"],
       message: "A configuration of pg becomes a client of holdfast's own driver.",
     }),
     // pg-copy-streams speaks the protocol itself.
-    forbidImports(["adapters/pg/streams.ts"], {
+    forbidImports(["adapters/integrations/pg/streams.ts"], {
       group: ["**/{connectors,stores,cloudflare,connector}/**", "**/mod.ts"],
       message:
-        "The COPY of a client uses src/streaming/, adapters/copy/ and the driver's protocol/.",
+        "The COPY of a client uses src/streaming/, adapters/integrations/copy/ and the driver's protocol/.",
     }),
     // What is built on a holdfast, and not under one, has what users have.
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
@@ -405,7 +406,7 @@ const config: OxlintConfig = {
         "**/{connectors,postgres,stores,cloudflare}/**",
       ],
       message:
-        "What is built on a holdfast uses mod.ts, the lexer, the option checker, the backoff, and adapters/wire/.",
+        "What is built on a holdfast uses mod.ts, the lexer, the option checker, the backoff, and adapters/shared/web/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
     forbidImports(["adapters/{command/doctor/collect/**/*,wire/wait}.ts"], {
@@ -420,11 +421,11 @@ const config: OxlintConfig = {
       message:
         "The doctor asks by connectors/, waits as the core does, and uses mod.ts for the rest.",
     }),
-    forbidImports(["adapters/command/doctor/checks/reachability.ts"], {
+    forbidImports(["adapters/apps/command/doctor/checks/reachability.ts"], {
       group: ["**/src/*", "**/src/*/**", "!**/src/outcomes", "!**/src/outcomes/pooler.ts"],
       message: "The doctor knows poolers by the core's table, and uses mod.ts for the rest.",
     }),
-    forbidImports(["adapters/command/doctor/checks/precedence.ts"], {
+    forbidImports(["adapters/apps/command/doctor/checks/precedence.ts"], {
       group: ["**/src/*", "!**/src/{model,topology}"],
       message: "The doctor chooses between primaries by the core's rule.",
     }),
@@ -442,8 +443,8 @@ const config: OxlintConfig = {
       message: "A query builder's adapter uses mod.ts, and how connectors read values.",
     }),
     forbidImports([
-      "adapters/http/{results/*,sql/reply,read-only/read,events/hub}.ts",
-      "adapters/kysely/connection.ts",
+      "adapters/apps/http/{results/*,sql/reply,read-only/read,events/hub}.ts",
+      "adapters/integrations/kysely/connection.ts",
     ], {
       group: [
         "**/src/*",
@@ -463,7 +464,7 @@ const config: OxlintConfig = {
     // The page knows holdfast by its types, and brings nothing but Preact.
     forbidImports(["dashboard/**/*.{ts,tsx}"], {
       group: ["**/src/**", "**/{connectors,postgres,stores,cloudflare}/**", "node:*"],
-      message: "The dashboard takes types of mod.ts and adapters/wire/, and nothing else.",
+      message: "The dashboard takes types of mod.ts and adapters/shared/web/, and nothing else.",
     }),
     forbidImports(["examples/**/*.ts"], {
       group: ["**/src/**"],

@@ -31,15 +31,15 @@ const USUAL: readonly string[] = [
 const ON_SERVERS: readonly string[] = [
   "test/adapters/contract/postgres.test.ts",
   "test/system/faults/{ambiguous,failover,old-primary}.test.ts",
-  "test/adapters/pg/tools/failover.test.ts",
+  "test/adapters/integrations/pg/tools/failover.test.ts",
 ];
 /** The core's slower tests, which only `npm run test:all` runs. */
 const SLOW_OF_CORE: readonly string[] = [
   "test/src/**/{server,pipelining}/*.test.ts",
   "test/src/pool/overload.test.ts",
 ];
-const OF_TOOLS = "test/adapters/pg/tools/**/*.test.ts";
-const OF_DRIZZLE_1 = "test/adapters/drizzle/v1/*.test.ts";
+const OF_TOOLS = "test/adapters/integrations/pg/tools/**/*.test.ts";
+const OF_DRIZZLE_1 = "test/adapters/integrations/drizzle/v1/*.test.ts";
 
 const LEFT_OUT = IS_SHORT ? LONG_FILES : [];
 
@@ -93,7 +93,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: "drizzle-1",
           include: [
-            "test/adapters/drizzle/{drizzle,migration-files,planetscale,values}.test.ts",
+            "test/adapters/integrations/drizzle/{drizzle,migration-files,planetscale,values}.test.ts",
             OF_DRIZZLE_1,
           ],
         },
@@ -105,7 +105,7 @@ const config: ViteUserConfig = defineConfig({
           ...SHARED_WORKER,
           include: [OF_TOOLS],
           exclude: [...ON_SERVERS],
-          globalSetup: ["test/adapters/pg/tools/cluster.ts"],
+          globalSetup: ["test/adapters/integrations/pg/tools/cluster.ts"],
         },
       },
     ],

@@ -39,7 +39,7 @@ export async function bundleInto(folder: string): Promise<void> {
     ) => [fileNameOf(name), join(folder, file.replace(/\.ts$/, ".js"))]),
   );
   const codeSplitting = await chunksOf(folder);
-  const command = join(folder, "adapters/command/main.js");
+  const command = join(folder, "adapters/apps/command/main.js");
   await write(
     folder,
     { input: { ...input, command }, plugins: [annotations(folder), LINE_BREAKS, BUN_PRAGMA] },
@@ -121,7 +121,7 @@ function annotations(folder: string): Plugin {
  */
 async function chunksOf(folder: string): Promise<NonNullable<OutputOptions["codeSplitting"]>> {
   const ofMain = await modulesUsedBy(join(folder, "mod.js"));
-  const ofDriver = await modulesUsedBy(join(folder, "adapters/postgres/mod.js"));
+  const ofDriver = await modulesUsedBy(join(folder, "adapters/connectors/postgres/mod.js"));
   const portable = (name: string) => (id: string, graph: ChunkingContext) =>
     isPortable(id, graph) ? name : null;
   return {

@@ -1,7 +1,7 @@
 /**
- * Builds `dashboard/` into a single HTML page. The page is committed as `adapters/http/dashboard/page.ts`, so that the
+ * Builds `dashboard/` into a single HTML page. The page is committed as `adapters/apps/http/dashboard/page.ts`, so that the
  * package runs without a build. `node scripts/dashboard.ts --update` writes that file, and
- * `test/adapters/http/dashboard/page.test.ts` checks that it is current.
+ * `test/adapters/apps/http/dashboard/page.test.ts` checks that it is current.
  */
 
 import { createHash } from "node:crypto";
@@ -11,7 +11,7 @@ import { build } from "esbuild";
 import { ROOT } from "./step.ts";
 
 const SOURCES = join(ROOT, "dashboard");
-const PAGE_MODULE = join(ROOT, "adapters/http/dashboard/page.ts");
+const PAGE_MODULE = join(ROOT, "adapters/apps/http/dashboard/page.ts");
 
 /** The page, and a Content-Security-Policy that allows only the page's own script and style. */
 export interface BuiltPage {
@@ -109,7 +109,7 @@ export const PAGE: string = \`${literal}\`;
 export async function comparePage(): Promise<string> {
   return readFileSync(PAGE_MODULE, "utf8") === await moduleText()
     ? ""
-    : "adapters/http/dashboard/page.ts is out of date: run `node scripts/dashboard.ts --update`";
+    : "adapters/apps/http/dashboard/page.ts is out of date: run `node scripts/dashboard.ts --update`";
 }
 
 if (import.meta.main) {

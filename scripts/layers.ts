@@ -29,7 +29,7 @@ export const LAYERS: readonly string[] = [
   "streaming",
   "dispatch",
 ];
-/** The folders of `adapters/postgres/`, in the same order. */
+/** The folders of `adapters/connectors/postgres/`, in the same order. */
 export const DRIVER_LAYERS: readonly string[] = [
   "protocol",
   "types",

@@ -6,7 +6,7 @@
 
 import pg from "pg";
 import postgresJs from "postgres-4";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { type AccountRow, SLOW_TEXT, TEXT } from "../accounts.ts";
 

@@ -6,7 +6,7 @@
 
 import pg from "pg";
 import postgresJs from "postgres-4";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../mod.ts";
 import type { ReadRouting } from "../arrivals.ts";
 import { type AccountRow, checkBalance, randomKey, TEXT } from "../accounts.ts";

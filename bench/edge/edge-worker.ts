@@ -11,10 +11,10 @@ import {
   type PoolClass,
   pooled,
   type PoolNamespace,
-} from "../../adapters/cloudflare/mod.ts";
-import type { PoolStub } from "../../adapters/cloudflare/pool/namespace.ts";
+} from "../../adapters/integrations/cloudflare/mod.ts";
+import type { PoolStub } from "../../adapters/integrations/cloudflare/pool/namespace.ts";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import type { Connector } from "../../src/ports/connector.ts";
 import { type AccountRow, checkBalance, randomKey, TEXT } from "../accounts.ts";
 import { BARE_DRIVERS, UPDATE } from "./bare-drivers.ts";

@@ -5,7 +5,7 @@
  */
 
 import postgresJs from "postgres-4";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, tokenTableSql } from "../../mod.ts";
 import type { ClusterServer } from "../contestants/readers.ts";
 import { writeByRequest } from "./by-request.ts";

@@ -6,7 +6,7 @@
 
 import { Hono } from "hono";
 import type { Sql } from "postgres-4";
-import { holdfastApp } from "../../adapters/http/mod.ts";
+import { holdfastApp } from "../../adapters/apps/http/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 
 /** One token per scope. Each token is its own name, which is acceptable only because the servers listen on loopback. */

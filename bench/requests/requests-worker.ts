@@ -1,8 +1,8 @@
 /** Serves both applications of `apps.ts`, at `/holdfast/query` and `/bare/query`, with a connection per request. */
 
 import postgresJs, { type Sql } from "postgres-4";
-import { type OnCloudflare, onCloudflare } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { type OnCloudflare, onCloudflare } from "../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { bareApp, edgeApp } from "./apps.ts";
 
 interface Env {

@@ -7,7 +7,7 @@
 import process from "node:process";
 import { serve } from "@hono/node-server";
 import postgresJs from "postgres-4";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { bareApp, edgeApp } from "./apps.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Connector } from "../../src/ports/connector.ts";

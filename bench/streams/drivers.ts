@@ -47,13 +47,13 @@ export async function openDriver(name: DriverName, url: string): Promise<StreamD
     const { Pool } = await import("pg");
     return await overPg(await new Pool({ connectionString: url }).connect());
   }
-  const db = (await import("../../adapters/postgres/mod.ts")).connect(url);
+  const db = (await import("../../adapters/connectors/postgres/mod.ts")).connect(url);
   await db.query("select 1");
   if (name === "holdfast/pg") {
-    const { Pool } = await import("../../adapters/pg/mod.ts");
+    const { Pool } = await import("../../adapters/integrations/pg/mod.ts");
     return await overPg(await new Pool(db).connect());
   }
-  const { copyFrom, copyTo } = await import("../../adapters/copy/mod.ts");
+  const { copyFrom, copyTo } = await import("../../adapters/integrations/copy/mod.ts");
   return {
     stream: (text) => db.stream<Item>(text),
     copyOut: (text) => copyTo(db, text),

@@ -11,9 +11,9 @@ import { drizzle as drizzleOverOwn } from "drizzle-orm-1/postgres";
 import { createPool } from "drizzle-orm-1/postgres/client/compat-kysely";
 import { type Dialect, Kysely, PostgresDialect } from "kysely";
 import type pg from "pg";
-import { drizzle } from "../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
-import { Pool } from "../../adapters/pg/mod.ts";
+import { drizzle } from "../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../adapters/integrations/pg/mod.ts";
 import {
   type DriverSettings,
   HOLDFAST,

@@ -58,7 +58,7 @@ export async function openHoldfast(
   { url, max }: DriverSettings,
   pipelineWrites: boolean,
 ): Promise<Holdfast> {
-  const { connect } = await import("../../adapters/postgres/mod.ts");
+  const { connect } = await import("../../adapters/connectors/postgres/mod.ts");
   return connect(url, { pool: { max, pipelineWrites } });
 }
 

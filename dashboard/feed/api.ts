@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ProblemBody } from "../../adapters/wire/problem.ts";
+import type { ProblemBody } from "../../adapters/shared/api-format/problem.ts";
 
 /** The token's name and scopes, from `GET /whoami`. */
 export interface TokenIdentity {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { elapsed } from "../../adapters/wire/servers.ts";
+import { elapsed } from "../../adapters/shared/api-format/servers.ts";
 
 /** One decimal place below 10, otherwise none: `3.1`, `12`, `1,204`. */
 export function short(value: number): string {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { serversOf } from "../../adapters/wire/servers.ts";
+import { serversOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import type { FailoverProgress } from "../feed/state.ts";
 import { isInRotation, statusOf } from "./status.ts";

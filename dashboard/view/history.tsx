@@ -5,7 +5,11 @@
  */
 
 import type { JSX } from "preact";
-import { changesOf, type DescribedChange, serversOf } from "../../adapters/wire/servers.ts";
+import {
+  changesOf,
+  type DescribedChange,
+  serversOf,
+} from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, StateChange, Stats } from "../../mod.ts";
 import { statusOf } from "../text/status.ts";
 import type { Tone } from "../text/tone.ts";

@@ -6,7 +6,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { sourceOf } from "../../adapters/wire/servers.ts";
+import { sourceOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import { type Feed, type FeedConnection, openFeed } from "../feed/feed.ts";
 import { applyFrame, type DashboardState, INITIAL_STATE, renewed } from "../feed/state.ts";

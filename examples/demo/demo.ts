@@ -5,7 +5,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import {
   type Cluster,

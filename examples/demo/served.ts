@@ -6,8 +6,8 @@
 
 import type { AddressInfo } from "node:net";
 import { createAdaptorServer } from "@hono/node-server";
-import { postgres } from "../../adapters/postgres/mod.ts";
-import { hashToken, holdfastApp, newToken } from "../../adapters/http/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { hashToken, holdfastApp, newToken } from "../../adapters/apps/http/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 import { isAuthorized } from "../token.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import {

@@ -10,8 +10,8 @@ import {
   type CoordinatorClass,
   type CoordinatorNamespace,
   durableObject,
-} from "../../adapters/cloudflare/mod.ts";
-import { connect } from "../../adapters/postgres/mod.ts";
+} from "../../adapters/integrations/cloudflare/mod.ts";
+import { connect } from "../../adapters/connectors/postgres/mod.ts";
 
 const { URLS, Coordinator: namespace } = env as {
   URLS: string[];

@@ -31,7 +31,7 @@ const CLASSES: ReadonlyMap<string, readonly [title: string, variable: string]> =
 
 const FUNCTIONS: readonly (readonly [specifier: string, file: string, names: readonly string[]])[] =
   [
-    ["holdfast/postgres", "adapters/postgres/mod.ts", ["connect", "postgres"]],
+    ["holdfast/postgres", "adapters/connectors/postgres/mod.ts", ["connect", "postgres"]],
     ["holdfast", "mod.ts", [
       "createHoldfast",
       "lazySql",
@@ -40,7 +40,7 @@ const FUNCTIONS: readonly (readonly [specifier: string, file: string, names: rea
       "isHoldfastError",
       "tokenTableSql",
     ]],
-    ["holdfast/copy", "adapters/copy/mod.ts", ["copyFrom", "copyTo"]],
+    ["holdfast/copy", "adapters/integrations/copy/mod.ts", ["copyFrom", "copyTo"]],
   ];
 
 /** Interfaces that adapters implement. An application only passes their values on, as these pages show. */

@@ -217,7 +217,7 @@ export interface AdmissionTicket {
   readonly at: number;
 }
 
-/** As `send`, but nothing of the call stays in the database session (`adapters/session-reset/`). */
+/** As `send`, but nothing of the call stays in the database session (`adapters/apps/http/session-reset/`). */
 export type Isolate = (
   connection: Connection,
   request: RunRequest,

@@ -40,7 +40,7 @@ function hasIdentity(session: { readonly defaults: SessionTerms } | undefined): 
 
 /** The current session of one client. */
 export class CurrentSession<S extends ScopedSession<S>> implements SessionContext {
-  /** The request that each of a framework's objects stands for (`adapters/requests/same-request.ts`). */
+  /** The request that each of a framework's objects stands for (`adapters/integrations/requests/same-request.ts`). */
   readonly requests: WeakMap<object, object> = new WeakMap();
   /** Whether a wrapper has warned of a bookmark that it could not set, or is not to. */
   hasWarned = false;

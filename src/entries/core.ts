@@ -20,7 +20,7 @@
  * @module
  */
 
-import { runtimeHere } from "../../adapters/runtimes/here.ts";
+import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
 import * as values from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
 import { UsageError } from "../errors.ts";

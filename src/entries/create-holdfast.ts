@@ -4,7 +4,7 @@
  * @module
  */
 
-import { runtimeHere } from "../../adapters/runtimes/here.ts";
+import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
 import { ALL } from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
 import { Holdfast } from "../holdfast.ts";

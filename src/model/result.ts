@@ -56,7 +56,7 @@ export type MayDecode = "all" | "exceptDates";
 /** A row of a `raw` result: the texts as the database wrote them, `null` for NULL, in the order of `fields`. */
 export type RawRow = readonly (string | null)[];
 
-/** How the values of a caller of the HTTP API differ from a connector's own (`adapters/value-formats/`). */
+/** How the values of a caller of the HTTP API differ from a connector's own (`adapters/shared/api-format/`). */
 export interface ValueFormat {
   readonly name: "json" | "typed";
   /** Replaces parameters before their types are known. */

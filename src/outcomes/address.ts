@@ -1,6 +1,6 @@
 /**
  * The address of an endpoint in the statistics, and in the message of an error, from which
- * `adapters/wire/problem-of.ts` removes it by its form.
+ * `adapters/shared/api-format/problem-of.ts` removes it by its form.
  *
  * @module
  */

@@ -28,9 +28,9 @@ const RUNTIMES = [
   "prerender",
 ].map((
   name,
-) => join("adapters", "runtimes", `${name}.js`));
-/** `sessionPerRequest`, and the name of the bookmark's header. */
-const OF_REQUESTS = /^adapters[\\/](?:requests[\\/]|wire[\\/]statement\.js$)/;
+) => join("adapters", "shared", "runtimes", `${name}.js`));
+/** `sessionPerRequest`. */
+const OF_REQUESTS = /^adapters[\\/]integrations[\\/]requests[\\/]/;
 
 function specifiersOf(source: string): string[] {
   const code = source.replaceAll(/\/\*[\s\S]*?\*\//g, "");

@@ -82,7 +82,7 @@ describe("an entry point's bundle size", () => {
     const ofClient = "The balance function has to return";
     expect([sql, classify, errors, small].map(({ text }) => text.includes(ofClient)))
       .toEqual([false, false, false, true]);
-    const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
+    const usual = await bundle('export { connect } from "./adapters/connectors/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",
       "stream() takes one",

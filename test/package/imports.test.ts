@@ -8,7 +8,7 @@ import { convertV4MiniflareOptions, Miniflare, NoOpLog } from "miniflare";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
 import { ROOT, run } from "../../scripts/step.ts";
-import { migrationsOf } from "../adapters/drizzle/migrations.ts";
+import { migrationsOf } from "../adapters/integrations/drizzle/migrations.ts";
 import { bundleForEdge, startEdge } from "../support/edge-runtime.ts";
 import { NODE_MODULES } from "../system/workerd/node-modules.ts";
 import { installPacked, type PackedProject, PEERS } from "./packed.ts";

@@ -46,7 +46,7 @@ test("a planted import circle is found", () => {
 
 test("the lint knows every folder of src/ and of the driver", () => {
   expect(foldersIn("src")).toEqual([...LAYERS, "entries"].sort());
-  expect(foldersIn("adapters/postgres")).toEqual([...DRIVER_LAYERS].sort());
+  expect(foldersIn("adapters/connectors/postgres")).toEqual([...DRIVER_LAYERS].sort());
 });
 
 test("a folder of src/ imports only the folders below it, types included", () => {

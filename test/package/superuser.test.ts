@@ -5,19 +5,22 @@ import { ROOT } from "../../scripts/step.ts";
 
 /** Who may log in as a superuser, and why. Everybody else takes `node.url()`, and names the grants that it needs. */
 const ALLOWED: Readonly<Record<string, string>> = {
-  "test/adapters/postgres/connection/statements/prepared-semantics.test.ts":
+  "test/adapters/connectors/postgres/connection/statements/prepared-semantics.test.ts":
     "`set session authorization` cannot be granted",
-  "test/adapters/http/connect-query.test.ts": "`set session authorization` cannot be granted",
+  "test/adapters/apps/http/connect-query.test.ts": "`set session authorization` cannot be granted",
   "test/system/chaos/ring.ts": "the replicas' own login",
-  "test/adapters/command/doctor/balancer.test.ts": "stands in for Patroni, which is a superuser",
+  "test/adapters/apps/command/doctor/balancer.test.ts":
+    "stands in for Patroni, which is a superuser",
   "test/system/differential/run/servers.ts":
     "the operator, who ends sessions and pauses the replay",
-  "test/adapters/http/read-token.test.ts": "a read token writes nothing, even where the role could",
-  "test/adapters/pg/carried-settings.test.ts":
+  "test/adapters/apps/http/read-token.test.ts":
+    "a read token writes nothing, even where the role could",
+  "test/adapters/integrations/pg/carried-settings.test.ts":
     "an ordinary login sets a role that may set more than it may",
   "test/src/statement/standby.test.ts":
     "a missing right would hide that a standby refuses a function",
-  "test/adapters/pg/tools/pools.ts": "creates the databases and reads pg_stat_statements",
+  "test/adapters/integrations/pg/tools/pools.ts":
+    "creates the databases and reads pg_stat_statements",
 };
 
 const AS_SUPERUSER: readonly RegExp[] = [

@@ -27,7 +27,7 @@ export const LONG_FILES: readonly string[] = [
   // `shared-state.test.ts` beside it, and `test/src/sharing/`.
   "test/system/workerd/shared-load.test.ts",
   // `connectors.test.ts` beside it checks the limits, without measuring memory.
-  "test/adapters/http/results/memory.test.ts",
+  "test/adapters/apps/http/results/memory.test.ts",
   // `test/package/examples/platforms.test.ts` type-checks an application with this store.
   "test/adapters/stores/deno-kv/types.test.ts",
   // `test/package/next/` builds and starts another application.

@@ -2,7 +2,7 @@
  * Time and chance for tests: a clock that only moves when told, and a random source that a seed replays.
  */
 
-import { webSigner } from "../../adapters/runtimes/signer.ts";
+import { webSigner } from "../../adapters/shared/runtimes/signer.ts";
 import type { Clock, Random, Runtime, Timer } from "../../src/ports/runtime.ts";
 
 interface Alarm {

@@ -8,7 +8,7 @@ import {
   type BackendKey,
   CANCEL_LIMIT_MS,
   cancelRequest,
-} from "../../postgres/protocol/cancel-request.ts";
+} from "../../shared/postgres/protocol/cancel-request.ts";
 import type { WebSocketClass } from "./options.ts";
 import { DriverWebSocket } from "./websocket.ts";
 

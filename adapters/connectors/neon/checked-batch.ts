@@ -13,9 +13,12 @@ import type {
 } from "../../../src/model/replication-position.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { BoundText, TransactionTerms } from "../../../src/model/transaction.ts";
-import { isRefusal } from "../../postgres/admin/internal-query.ts";
-import { CANNOT_COMMIT } from "../../postgres/admin/checked-statement.ts";
-import { positionQuery, readServerPosition } from "../../postgres/admin/replication-position.ts";
+import { isRefusal } from "../../shared/postgres/admin/internal-query.ts";
+import { CANNOT_COMMIT } from "../../shared/postgres/admin/checked-statement.ts";
+import {
+  positionQuery,
+  readServerPosition,
+} from "../../shared/postgres/admin/replication-position.ts";
 
 /** A batch of statements to send in one HTTP request. */
 export interface CheckedBatch {

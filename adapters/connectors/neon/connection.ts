@@ -21,11 +21,11 @@ import type {
   SessionSource,
   TransactionState,
 } from "../../../src/ports/connector.ts";
-import { HealthChecks, type HealthCheckState } from "../../postgres/admin/health-checks.ts";
-import { LocalSettings, settingsQuery } from "../../postgres/admin/local-settings.ts";
-import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
-import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
-import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
+import { HealthChecks, type HealthCheckState } from "../../shared/postgres/admin/health-checks.ts";
+import { LocalSettings, settingsQuery } from "../../shared/postgres/admin/local-settings.ts";
+import { encode, encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
+import { untypedStatement } from "../../shared/postgres/sql/untyped-statement.ts";
+import { parameterProblem, textProblem } from "../../shared/postgres/protocol/unsendable.ts";
 import { runCheckedBatch } from "./checked-batch.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
 import { runOnPortal } from "./portal.ts";
@@ -36,7 +36,7 @@ import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.
 import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
 import { noSession, statementsOfScript } from "./token-script.ts";
 import { rowReader, withValues } from "./values.ts";
-import { RequestSlot, type RunningRequest } from "../http-shared/request-slot.ts";
+import { RequestSlot, type RunningRequest } from "../../shared/fetch/request-slot.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
 export interface NeonConnectionParts extends HolderParts {

@@ -7,7 +7,7 @@
 
 import type { RawRow } from "../../../src/model/result.ts";
 import type { Notification } from "../../../src/ports/connector.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 import type { NeonField } from "./http-query.ts";
 
 /** Options of the driver's `Client`. They are passed explicitly, so that the driver does not use `PG*` variables. */

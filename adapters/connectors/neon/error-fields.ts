@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
+import type { ServerFields } from "../../shared/postgres/protocol/error-fields.ts";
 
 const NAMES: readonly (readonly [keyof ServerFields, string])[] = [
   ["severity", "severity"],

@@ -14,12 +14,12 @@
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import { judgeNeonLogin } from "../../../src/outcomes/neon.ts";
 import { FULL, MISCONFIGURED, NOT_READY, OVERLOADED } from "../../../src/outcomes/outcome.ts";
-import { isUnsentStatus } from "../http-shared/no-response.ts";
-import { serverFailure } from "../../postgres/protocol/failure.ts";
-import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
+import { isUnsentStatus } from "../../shared/fetch/no-response.ts";
+import { serverFailure } from "../../shared/postgres/protocol/failure.ts";
+import type { ServerFields } from "../../shared/postgres/protocol/error-fields.ts";
 import { fieldsOf } from "./error-fields.ts";
-import { readRetryAfter } from "../../wire/retry-after.ts";
-import { parseJson } from "../../wire/exact-json.ts";
+import { readRetryAfter } from "../../shared/web/retry-after.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
 
 /**
  * The classification of an error message or an HTTP status. `code` is the equivalent SQLSTATE, or `HTTP_<status>`.

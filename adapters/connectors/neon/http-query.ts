@@ -10,15 +10,15 @@ import type { ResultLimit } from "../../../src/model/result-limit.ts";
 import type { RowReader } from "./values.ts";
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
-import { answerOf } from "../../postgres/protocol/answer.ts";
-import { clientFailure, unreadable } from "../../postgres/protocol/failure.ts";
-import { fetchText } from "../http-shared/send-once.ts";
+import { answerOf } from "../../shared/postgres/protocol/answer.ts";
+import { clientFailure, unreadable } from "../../shared/postgres/protocol/failure.ts";
+import { fetchText } from "../../shared/fetch/send-once.ts";
 import type { NeonTarget } from "./options.ts";
 import { isToken, type Secrets } from "./secrets.ts";
 import { httpFailure } from "./http-errors.ts";
-import { batchResults, invalidResponse, isResult } from "../http-shared/no-response.ts";
-import { textsOf } from "../../postgres/types/text-values.ts";
-import { parseJson } from "../../wire/exact-json.ts";
+import { batchResults, invalidResponse, isResult } from "../../shared/fetch/no-response.ts";
+import { textsOf } from "../../shared/postgres/types/text-values.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
 
 /** A statement with its parameters encoded as text. */
 export interface EncodedStatement {

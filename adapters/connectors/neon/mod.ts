@@ -26,14 +26,14 @@ import {
 } from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { Cancels } from "../../postgres/protocol/cancel-request.ts";
-import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
-import { Refusals } from "../../postgres/admin/refusals.ts";
-import { Lags } from "../../postgres/admin/replication-lag.ts";
+import { Cancels } from "../../shared/postgres/protocol/cancel-request.ts";
+import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import { Refusals } from "../../shared/postgres/admin/refusals.ts";
+import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, type NeonTarget, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
-import { prerenderGate } from "../http-shared/prerender-gate.ts";
+import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
 export type { ClientOptions };

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { builtinModule } from "../../runtimes/async-local.ts";
+import { builtinModule } from "../../shared/runtimes/async-local.ts";
 
 /** The members of `net.Socket` that are used. */
 export interface NodeSocket {

@@ -5,15 +5,15 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { readRawOptions } from "../../postgres/config/raw-options.ts";
-import { isLoopback } from "../../wire/loopback.ts";
+import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
+import { isLoopback } from "../../shared/web/loopback.ts";
 import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
-import { type PgTypes, typesInUtc } from "../../postgres/types/pg-values.ts";
-import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
+import { type PgTypes, typesInUtc } from "../../shared/postgres/types/pg-values.ts";
+import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { readUrl } from "./url.ts";
 import type { Rules } from "../../../src/ports/inspector.ts";
-import type { Conninfo } from "../../postgres/config/conninfo.ts";
+import type { Conninfo } from "../../shared/postgres/config/conninfo.ts";
 
 /**
  * A password, or a function that returns one. The function is called for every statement or transaction, and must

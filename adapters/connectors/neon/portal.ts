@@ -7,8 +7,8 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, RawRow, Row } from "../../../src/model/result.ts";
 import type { Transfer } from "../../../src/model/transfer.ts";
-import { copyRefused } from "../../postgres/protocol/failure.ts";
-import { rowBytes } from "../../postgres/types/rows/unread-text.ts";
+import { copyRefused } from "../../shared/postgres/protocol/failure.ts";
+import { rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
 import type { EncodedStatement } from "./http-query.ts";
 import type { WebSocketSession } from "./websocket-session.ts";
 

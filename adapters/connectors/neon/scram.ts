@@ -5,7 +5,7 @@
  * @module
  */
 
-import { Scram, WEB_CRYPTO } from "../../postgres/protocol/scram.ts";
+import { Scram, WEB_CRYPTO } from "../../shared/postgres/protocol/scram.ts";
 import type { DriverConnection } from "./driver.ts";
 
 const EVENTS = ["authenticationSASL", "authenticationSASLContinue", "authenticationSASLFinal"];

@@ -13,10 +13,10 @@ import {
 } from "../../../src/model/failure.ts";
 import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
-import { withinDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { credentialsFailure } from "../../postgres/protocol/failure.ts";
-import { asyncLocalClass } from "../../runtimes/async-local.ts";
-import { frameworkSignal } from "../http-shared/framework-signal.ts";
+import { withinDeadline } from "../../shared/postgres/connecting/connect-deadline.ts";
+import { credentialsFailure } from "../../shared/postgres/protocol/failure.ts";
+import { asyncLocalClass } from "../../shared/runtimes/async-local.ts";
+import { frameworkSignal } from "../../shared/fetch/framework-signal.ts";
 import type { NeonTarget, Password } from "./options.ts";
 
 /** The resolved credentials of a call. */

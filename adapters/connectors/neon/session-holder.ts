@@ -8,9 +8,12 @@
 
 import type { Answer } from "../../../src/model/result.ts";
 import type { ConnectOptions, IdleSession, SessionSource } from "../../../src/ports/connector.ts";
-import { ConnectDeadline, withinDeadline } from "../../postgres/connection/connect-deadline.ts";
-import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
-import { connectionFailure } from "../../postgres/protocol/failure.ts";
+import {
+  ConnectDeadline,
+  withinDeadline,
+} from "../../shared/postgres/connecting/connect-deadline.ts";
+import type { Cancels } from "../../shared/postgres/protocol/cancel-request.ts";
+import { connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 import { sendCancel } from "./cancel.ts";
 import type { NeonTarget } from "./options.ts";
 import { openWebSocketSession, webSocketOf } from "./websocket-login.ts";

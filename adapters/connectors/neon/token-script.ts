@@ -9,7 +9,7 @@ import type { Failure } from "../../../src/model/failure.ts";
 import { scan } from "../../../src/statement/lists.ts";
 import { statementTexts } from "../../../src/statement/statements.ts";
 import { readTransactionControl } from "../../../src/statement/transaction-control.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 
 /** The statements of a script that is one transaction. `undefined`: it needs a session. */
 export function statementsOfScript(text: string): readonly string[] | undefined {

@@ -10,8 +10,8 @@ import {
   describeMisspelt,
   meaningOf,
   readConnectionString,
-} from "../../postgres/config/connection-string.ts";
-import type { Conninfo } from "../../postgres/config/conninfo.ts";
+} from "../../shared/postgres/config/connection-string.ts";
+import type { Conninfo } from "../../shared/postgres/config/conninfo.ts";
 
 const EXAMPLE = "a URL like postgres://user:password@ep-name.region.aws.neon.tech/database";
 

@@ -5,13 +5,13 @@
  */
 
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
-import { keptRows } from "../http-shared/limited-response.ts";
+import { keptRows } from "../../shared/fetch/limited-response.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
-import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
-import { answerOf } from "../../postgres/protocol/answer.ts";
-import { unreadable } from "../../postgres/protocol/failure.ts";
-import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
-import { newRow, setColumn } from "../../postgres/types/set-column.ts";
+import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
+import { answerOf } from "../../shared/postgres/protocol/answer.ts";
+import { unreadable } from "../../shared/postgres/protocol/failure.ts";
+import { PG_PARSERS, type PgTypes } from "../../shared/postgres/types/pg-values.ts";
+import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 
 /** Decodes the rows of one result. It returns `undefined` for a row beyond the limit, and throws only a `Failure`. */
 export type RowReader = (texts: RawRow) => Row | undefined;

@@ -5,9 +5,9 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import type { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { clientFailure, connectionFailure } from "../../postgres/protocol/failure.ts";
-import { requestLimit } from "../http-shared/request-limit.ts";
+import type { ConnectDeadline } from "../../shared/postgres/connecting/connect-deadline.ts";
+import { clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
+import { requestLimit } from "../../shared/fetch/request-limit.ts";
 import { type DriverClass, type DriverClient, loadDriver } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
 import { NEON_HOST } from "./hosts.ts";
@@ -16,8 +16,8 @@ import type { NeonTarget, WebSocketClass } from "./options.ts";
 import { answerScram } from "./scram.ts";
 import { DriverWebSocket, type WebSocketListener } from "./websocket.ts";
 import { type ServerFacts, WebSocketSession } from "./websocket-session.ts";
-import { mayPrerender } from "../../runtimes/prerender.ts";
-import { pause } from "../../wire/wait.ts";
+import { mayPrerender } from "../../shared/runtimes/prerender.ts";
+import { pause } from "../../shared/web/wait.ts";
 
 /** What a login needs. */
 export interface Login {

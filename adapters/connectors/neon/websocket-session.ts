@@ -8,29 +8,29 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row, ServerWarning } from "../../../src/model/result.ts";
 import type { Portal } from "../../../src/model/transfer.ts";
-import { ignoreErrors } from "../../wire/ignore-errors.ts";
+import { ignoreErrors } from "../../shared/web/ignore-errors.ts";
 import type { Connection, IdleSession, TransactionState } from "../../../src/ports/connector.ts";
-import type { BackendKey } from "../../postgres/protocol/cancel-request.ts";
+import type { BackendKey } from "../../shared/postgres/protocol/cancel-request.ts";
 import {
   isFatal,
   type ServerFields,
   syncWaitWarning,
-} from "../../postgres/protocol/error-fields.ts";
+} from "../../shared/postgres/protocol/error-fields.ts";
 import {
   alreadyEndedFailure,
   connectionFailure,
   noticeOf,
   serverFailure,
-} from "../../postgres/protocol/failure.ts";
+} from "../../shared/postgres/protocol/failure.ts";
 import type { DriverClient, DriverConnection, DriverMessage } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
 import { type EncodedStatement, fieldOf, toRawAnswer } from "./http-query.ts";
 import type { NeonTarget } from "./options.ts";
-import { answerOf } from "../../postgres/protocol/answer.ts";
+import { answerOf } from "../../shared/postgres/protocol/answer.ts";
 import type { RowReader } from "./values.ts";
 import type { DriverWebSocket } from "./websocket.ts";
-import { pause } from "../../wire/wait.ts";
+import { pause } from "../../shared/web/wait.ts";
 
 /** How long `close()` waits for the server to close the WebSocket. */
 const CLOSE_TIMEOUT_MS = 1000;

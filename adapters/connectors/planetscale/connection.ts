@@ -19,7 +19,7 @@ import type {
 } from "../../../src/ports/connector.ts";
 import { execute } from "./http-request.ts";
 import { broken, databaseFailure, failureAfterClose, protocolFailure } from "./failure.ts";
-import { interpolate } from "../http-shared/interpolate.ts";
+import { interpolate } from "../../shared/fetch/interpolate.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import type { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { answerOf, type SessionState, stateOf } from "./reply.ts";
@@ -27,9 +27,9 @@ import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
 import { stepOf, type TransactionStep } from "./transaction-step.ts";
-import { RequestSlot } from "../http-shared/request-slot.ts";
-import { busy, clientFailure, connectionFailure } from "../../postgres/protocol/failure.ts";
-import { thenRollBack } from "../../postgres/admin/transaction-blocks.ts";
+import { RequestSlot } from "../../shared/fetch/request-slot.ts";
+import { busy, clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
+import { thenRollBack } from "../../shared/postgres/admin/transaction-blocks.ts";
 
 /** The dependencies of a connection. */
 export interface PlanetscaleConnectionParts {

@@ -11,10 +11,10 @@ import {
   type ServerReport,
 } from "../../../src/model/failure.ts";
 import { isReparent } from "../../../src/outcomes/vitess.ts";
-import { noResponse } from "../http-shared/no-response.ts";
+import { noResponse } from "../../shared/fetch/no-response.ts";
 import { errorCodeOf } from "./error-code.ts";
 import type { ApiError } from "./reply.ts";
-import { connectionFailure } from "../../postgres/protocol/failure.ts";
+import { connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 
 /** The failure for a response that cannot be parsed. */
 export function protocolFailure(phase: FailurePhase): Failure {

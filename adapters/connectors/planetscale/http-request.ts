@@ -6,14 +6,14 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
-import { limitedText } from "../http-shared/limited-response.ts";
-import { fetchOnce } from "../http-shared/send-once.ts";
+import { limitedText } from "../../shared/fetch/limited-response.ts";
+import { fetchOnce } from "../../shared/fetch/send-once.ts";
 import { fetchFailure, protocolFailure } from "./failure.ts";
 import { statusFailure } from "./http-status.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import { type PlanetscaleReply, readReply } from "./reply.ts";
-import type { RequestSlot, RunningRequest } from "../http-shared/request-slot.ts";
-import { connectionFailure } from "../../postgres/protocol/failure.ts";
+import type { RequestSlot, RunningRequest } from "../../shared/fetch/request-slot.ts";
+import { connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 
 /** One request to PlanetScale's API. */
 export interface Execute {

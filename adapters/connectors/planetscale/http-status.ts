@@ -7,8 +7,12 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import { databaseFailure } from "./failure.ts";
 import { type ApiError, parse, readError } from "./reply.ts";
-import { readRetryAfter } from "../../wire/retry-after.ts";
-import { classifyStatus, type ProxyErrorClass, proxyFailure } from "../http-shared/proxy-errors.ts";
+import { readRetryAfter } from "../../shared/web/retry-after.ts";
+import {
+  classifyStatus,
+  type ProxyErrorClass,
+  proxyFailure,
+} from "../../shared/fetch/proxy-errors.ts";
 
 /** The failure for a response whose status is not 2xx. */
 export function statusFailure(status: number, text: string, retryAfter: string | null): Failure {

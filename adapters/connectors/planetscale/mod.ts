@@ -32,8 +32,8 @@ import {
 } from "./options.ts";
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
-import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
-import { prerenderGate } from "../http-shared/prerender-gate.ts";
+import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";

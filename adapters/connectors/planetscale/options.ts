@@ -6,10 +6,10 @@
 
 import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import type { Format } from "../http-shared/interpolate.ts";
+import type { Format } from "../../shared/fetch/interpolate.ts";
 import type { PlanetscaleCast } from "./values.ts";
 import { kindOf, type Rules } from "../../../src/ports/inspector.ts";
-import { readRawOptions } from "../../postgres/config/raw-options.ts";
+import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
 
 /** The subset of `fetch` that the connector uses. */
 export type PlanetscaleFetch = (

@@ -5,8 +5,8 @@
  */
 
 import type { Answer, Field, Row } from "../../../src/model/result.ts";
-import { keptRows } from "../http-shared/limited-response.ts";
-import { newRow, setColumn } from "../../postgres/types/set-column.ts";
+import { keptRows } from "../../shared/fetch/limited-response.ts";
+import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 import {
   holdsBytes,
   type PlanetscaleCast,
@@ -17,7 +17,7 @@ import {
   unreadDocument,
 } from "./values.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
-import { parseJson } from "../../wire/exact-json.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
 
 /** An error in the API's format. */
 export interface ApiError {

@@ -6,8 +6,8 @@
 
 import { execute } from "./http-request.ts";
 import type { PlanetscaleTarget } from "./options.ts";
-import { pause } from "../../wire/wait.ts";
-import { RequestSlot } from "../http-shared/request-slot.ts";
+import { pause } from "../../shared/web/wait.ts";
+import { RequestSlot } from "../../shared/fetch/request-slot.ts";
 
 /** The timeout for all attempts together. */
 const TIMEOUT_MS = 1_000;

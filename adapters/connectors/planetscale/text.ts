@@ -5,7 +5,7 @@
  */
 
 import type { Failure } from "../../../src/model/failure.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 
 /** The failure for a text with a NUL or invalid Unicode, or `undefined` for a valid text. */
 export function textProblem(text: string): Failure | undefined {

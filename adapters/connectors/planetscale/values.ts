@@ -5,8 +5,8 @@
  */
 
 import { UnreadValue } from "../../../src/model/result-limit.ts";
-import { hexOf } from "../../wire/hex.ts";
-import { parseDocument } from "../../wire/exact-json.ts";
+import { hexOf } from "../../shared/web/hex.ts";
+import { parseDocument } from "../../shared/web/exact-json.ts";
 
 /** A column as the API reports it, with the API's names. */
 export interface PlanetscaleField {

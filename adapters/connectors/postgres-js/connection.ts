@@ -16,11 +16,11 @@ import type {
   RunOptions,
   TransactionState,
 } from "../../../src/ports/connector.ts";
-import { HealthChecks, type HealthCheckState } from "../../postgres/admin/health-checks.ts";
-import { LocalSettings, TRACKED } from "../../postgres/admin/local-settings.ts";
-import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
-import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
-import { uncacheable } from "../../postgres/config/hyperdrive.ts";
+import { HealthChecks, type HealthCheckState } from "../../shared/postgres/admin/health-checks.ts";
+import { LocalSettings, TRACKED } from "../../shared/postgres/admin/local-settings.ts";
+import { mayBeRefusal } from "../../shared/postgres/admin/refusals.ts";
+import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
+import { uncacheable } from "../../shared/postgres/config/hyperdrive.ts";
 import {
   alreadyEndedFailure,
   busy,
@@ -29,16 +29,16 @@ import {
   copyRefused,
   noticeOf,
   unreadable,
-} from "../../postgres/protocol/failure.ts";
-import { syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
-import { hyperdriveFailure } from "../../postgres/protocol/hyperdrive-errors.ts";
-import { textProblem } from "../../postgres/protocol/unsendable.ts";
-import { typeQuery } from "../../postgres/types/user-defined-types.ts";
+} from "../../shared/postgres/protocol/failure.ts";
+import { syncWaitWarning } from "../../shared/postgres/protocol/error-fields.ts";
+import { hyperdriveFailure } from "../../shared/postgres/protocol/hyperdrive-errors.ts";
+import { textProblem } from "../../shared/postgres/protocol/unsendable.ts";
+import { typeQuery } from "../../shared/postgres/types/user-defined-types.ts";
 import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } from "./instance.ts";
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
-import { isPreparable } from "../../postgres/connection/sql/preparable.ts";
-import { ignoreErrors } from "../../wire/ignore-errors.ts";
+import { isPreparable } from "../../shared/postgres/sql/preparable.ts";
+import { ignoreErrors } from "../../shared/web/ignore-errors.ts";
 
 /**
  * The most prepared statements per connection (the limit of the pooler Supavisor). postgres.js never closes a prepared

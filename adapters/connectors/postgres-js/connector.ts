@@ -6,15 +6,18 @@
  */
 
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { Refusals } from "../../postgres/admin/refusals.ts";
-import { Lags } from "../../postgres/admin/replication-lag.ts";
-import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
-import { urlOfBinding, warnOfCache } from "../../postgres/config/hyperdrive.ts";
-import { refuseToConnect } from "../../postgres/config/raw-options.ts";
-import { ConnectDeadline, withinDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { toHosts } from "../../postgres/connection/several-hosts.ts";
-import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
-import { connectionFailure, credentialsFailure } from "../../postgres/protocol/failure.ts";
+import { Refusals } from "../../shared/postgres/admin/refusals.ts";
+import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
+import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
+import { urlOfBinding, warnOfCache } from "../../shared/postgres/config/hyperdrive.ts";
+import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import {
+  ConnectDeadline,
+  withinDeadline,
+} from "../../shared/postgres/connecting/connect-deadline.ts";
+import { toHosts } from "../../shared/postgres/connecting/several-hosts.ts";
+import { CANCEL_LIMIT_MS, Cancels } from "../../shared/postgres/protocol/cancel-request.ts";
+import { connectionFailure, credentialsFailure } from "../../shared/postgres/protocol/failure.ts";
 import { PostgresJsConnection } from "./connection.ts";
 import { hostsOf, isBehindHyperdrive, serverAddressOf } from "./hosts.ts";
 import {
@@ -24,10 +27,10 @@ import {
   POOL_OPTIONS,
   type PostgresJsTarget,
 } from "./instance.ts";
-import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
+import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { MAX_PARAMS } from "./values.ts";
-import { mayPrerender } from "../../runtimes/prerender.ts";
-import { pause } from "../../wire/wait.ts";
+import { mayPrerender } from "../../shared/runtimes/prerender.ts";
+import { pause } from "../../shared/web/wait.ts";
 
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
 export function connectorOver(target: PostgresJsTarget): Connector {

@@ -5,8 +5,8 @@
  */
 
 import type { ServerAddress } from "../../../src/ports/connector.ts";
-import { addressOfBinding, isHyperdriveHost } from "../../postgres/config/hyperdrive.ts";
-import type { SessionType } from "../../postgres/config/url.ts";
+import { addressOfBinding, isHyperdriveHost } from "../../shared/postgres/config/hyperdrive.ts";
+import type { SessionType } from "../../shared/postgres/config/url.ts";
 import { newInstance, type PostgresJsTarget } from "./instance.ts";
 
 /** One target per host, and the `target_session_attrs` value that was removed from the targets. */

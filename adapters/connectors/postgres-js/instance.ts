@@ -6,9 +6,13 @@
 
 import type postgres from "postgres";
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
-import type { HyperdriveBinding } from "../../postgres/config/hyperdrive.ts";
-import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
-import { clientFailure, serverFailure, socketFailure } from "../../postgres/protocol/failure.ts";
+import type { HyperdriveBinding } from "../../shared/postgres/config/hyperdrive.ts";
+import type { ServerFields } from "../../shared/postgres/protocol/error-fields.ts";
+import {
+  clientFailure,
+  serverFailure,
+  socketFailure,
+} from "../../shared/postgres/protocol/failure.ts";
 
 /** The pool options of postgres.js. They are refused, because holdfast has its own connection pool. */
 export const POOL_OPTIONS = ["max", "min", "idle_timeout", "max_lifetime", "onclose"] as const;

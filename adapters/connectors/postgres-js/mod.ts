@@ -24,7 +24,7 @@ import {
   type HyperdriveBinding,
   isBinding,
   withEscapedPassword,
-} from "../../postgres/config/hyperdrive.ts";
+} from "../../shared/postgres/config/hyperdrive.ts";
 import { connectorOver } from "./connector.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 

@@ -18,23 +18,23 @@ import type {
   ServerWarning,
   ValueFormat,
 } from "../../../src/model/result.ts";
-import { ARRAY_IN_LIST, listItems } from "../../postgres/connection/sql/in-lists.ts";
-import { answerOf } from "../../postgres/protocol/answer.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
-import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
-import { BUILT_IN } from "../../postgres/types/codecs.ts";
-import type { OutputSettings } from "../../postgres/types/date-styles.ts";
-import { riskOfUnknownType } from "../../postgres/types/domains.ts";
-import { newRow, setColumn } from "../../postgres/types/set-column.ts";
-import { type CustomType, TypeMap } from "../../postgres/types/type-map.ts";
-import { ELEMENT_TYPES, isUserDefinedType } from "../../postgres/types/type-oids.ts";
-import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
-import { parameterText, valueText } from "../../postgres/types/value-text.ts";
+import { ARRAY_IN_LIST, listItems } from "../../shared/postgres/sql/in-lists.ts";
+import { answerOf } from "../../shared/postgres/protocol/answer.ts";
+import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
+import { parameterProblem } from "../../shared/postgres/protocol/unsendable.ts";
+import { BUILT_IN } from "../../shared/postgres/types/codecs.ts";
+import type { OutputSettings } from "../../shared/postgres/types/date-styles.ts";
+import { riskOfUnknownType } from "../../shared/postgres/types/domains.ts";
+import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
+import { type CustomType, TypeMap } from "../../shared/postgres/types/type-map.ts";
+import { ELEMENT_TYPES, isUserDefinedType } from "../../shared/postgres/types/type-oids.ts";
+import { typeHint, unwrapped } from "../../shared/postgres/types/typed-value.ts";
+import { parameterText, valueText } from "../../shared/postgres/types/value-text.ts";
 import { type ResultLimit, type RowFilter, UnreadValue } from "../../../src/model/result-limit.ts";
-import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
+import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
-import { isDate } from "../../postgres/types/is-date.ts";
+import { isDate } from "../../shared/postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
 export const MAX_PARAMS = 65_533;

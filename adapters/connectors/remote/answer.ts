@@ -6,15 +6,15 @@
 
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
-import { answerOf } from "../../postgres/protocol/answer.ts";
-import { unreadable } from "../../postgres/protocol/failure.ts";
-import { parsersOf, textsOf } from "../../postgres/types/text-values.ts";
-import { invalidResponse, isResult } from "../http-shared/no-response.ts";
+import { answerOf } from "../../shared/postgres/protocol/answer.ts";
+import { unreadable } from "../../shared/postgres/protocol/failure.ts";
+import { parsersOf, textsOf } from "../../shared/postgres/types/text-values.ts";
+import { invalidResponse, isResult } from "../../shared/fetch/no-response.ts";
 import type { RemoteTarget } from "./options.ts";
-import type { ArrayTypes } from "../../wire/typed-values.ts";
-import { newRow, setColumn } from "../../postgres/types/set-column.ts";
-import { parseDocument } from "../../wire/exact-json.ts";
-import { bytesOfHex } from "../../wire/hex.ts";
+import type { ArrayTypes } from "../../shared/api-format/typed-values.ts";
+import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
+import { parseDocument } from "../../shared/web/exact-json.ts";
+import { bytesOfHex } from "../../shared/web/hex.ts";
 
 /** The fields of a `ResultBody` that the connector needs. */
 interface RemoteResultJson {

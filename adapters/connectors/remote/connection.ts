@@ -13,16 +13,16 @@ import {
 } from "../../../src/model/transaction.ts";
 import type { Connection, RunOptions } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
-import type { QueryBody, TransactionBody } from "../../wire/statement.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
-import { batchResults } from "../http-shared/no-response.ts";
+import type { QueryBody, TransactionBody } from "../../shared/api-format/statement.ts";
+import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
+import { batchResults } from "../../shared/fetch/no-response.ts";
 import { answerFrom } from "./answer.ts";
 import { type RemoteRequest, sendRequest } from "./http-request.ts";
 import type { RemoteTarget } from "./options.ts";
 import { statementBody } from "./parameters.ts";
 import type { RemoteRole } from "./remote-role.ts";
-import { RequestSlot } from "../http-shared/request-slot.ts";
-import { epochMs } from "../../runtimes/prerender.ts";
+import { RequestSlot } from "../../shared/fetch/request-slot.ts";
+import { epochMs } from "../../shared/runtimes/prerender.ts";
 
 /**
  * Matches a statement that begins a transaction, which is refused because a transaction cannot span requests. The

@@ -4,12 +4,12 @@
  * @module
  */
 
-import { invalidResponse } from "../http-shared/no-response.ts";
-import { fetchText } from "../http-shared/send-once.ts";
+import { invalidResponse } from "../../shared/fetch/no-response.ts";
+import { fetchText } from "../../shared/fetch/send-once.ts";
 import type { RemoteTarget } from "./options.ts";
 import { isProblem, toRemoteFailure } from "./remote-errors.ts";
-import { parseJson } from "../../wire/exact-json.ts";
-import { classifyStatus, proxyFailure } from "../http-shared/proxy-errors.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
+import { classifyStatus, proxyFailure } from "../../shared/fetch/proxy-errors.ts";
 
 /** A request to the HTTP API: a POST if it has a body, otherwise a GET. */
 export interface RemoteRequest {

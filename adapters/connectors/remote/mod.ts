@@ -30,11 +30,11 @@
 
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
 import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type RemoteTarget } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";
-import { prerenderGate } from "../http-shared/prerender-gate.ts";
+import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 
 export type { RemoteFetch, RemoteOptions } from "./options.ts";
 

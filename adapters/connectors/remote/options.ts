@@ -6,9 +6,9 @@
 
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { readRawOptions } from "../../postgres/config/raw-options.ts";
-import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
-import { isLoopback } from "../../wire/loopback.ts";
+import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
+import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
+import { isLoopback } from "../../shared/web/loopback.ts";
 import type { Rules } from "../../../src/ports/inspector.ts";
 
 /** A function that sends an HTTP request: the global `fetch`, or a replacement such as a service binding's. */

@@ -5,11 +5,11 @@
  */
 
 import type { BoundText } from "../../../src/model/transaction.ts";
-import type { StatementBody } from "../../wire/statement.ts";
-import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
-import { encoderIn } from "../../postgres/types/text-values.ts";
-import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
-import { interpolate } from "../http-shared/interpolate.ts";
+import type { StatementBody } from "../../shared/api-format/statement.ts";
+import { parameterProblem, textProblem } from "../../shared/postgres/protocol/unsendable.ts";
+import { encoderIn } from "../../shared/postgres/types/text-values.ts";
+import { untypedStatement } from "../../shared/postgres/sql/untyped-statement.ts";
+import { interpolate } from "../../shared/fetch/interpolate.ts";
 import type { RemoteTarget } from "./options.ts";
 import { typedParameters } from "./typed-parameters.ts";
 

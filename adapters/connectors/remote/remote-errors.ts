@@ -18,7 +18,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { Executed, Outcome, OutcomeKind, OutcomeScope } from "../../../src/model/outcome.ts";
-import type { Problem } from "../../wire/problem.ts";
+import type { Problem } from "../../shared/api-format/problem.ts";
 
 type RemoteErrorClass = readonly [kind: OutcomeKind, scope: OutcomeScope];
 

@@ -7,7 +7,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
-import { invalidResponse } from "../http-shared/no-response.ts";
+import { invalidResponse } from "../../shared/fetch/no-response.ts";
 
 /**
  * How long the endpoint still counts as a primary after the remote client last reported having a primary. The period is

@@ -7,11 +7,11 @@
 import { hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import { wordsIn } from "../../../src/statement/lexer.ts";
-import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
-import { documentText } from "../../postgres/types/codecs.ts";
-import { isDate } from "../../postgres/types/is-date.ts";
-import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
-import type { TypedParameter } from "../../wire/typed-values.ts";
+import { usedOnce } from "../../shared/postgres/sql/untyped-statement.ts";
+import { documentText } from "../../shared/postgres/types/codecs.ts";
+import { isDate } from "../../shared/postgres/types/is-date.ts";
+import { bytesIn, parameterText } from "../../shared/postgres/types/value-text.ts";
+import type { TypedParameter } from "../../shared/api-format/typed-values.ts";
 import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 
 /** `texts` are the parameters as they are encoded without a type. `hasZone`: the option `timestamp` is set. */

@@ -21,7 +21,7 @@ import type { Dialect } from "../../../src/model/statement.ts";
 import type { ConnectOptions, Connector, Vitals } from "../../../src/ports/connector.ts";
 import type { Clock } from "../../../src/ports/runtime.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
-import { webRuntime } from "../../runtimes/web.ts";
+import { webRuntime } from "../../shared/runtimes/web.ts";
 import {
   type Condition,
   connectFailure,

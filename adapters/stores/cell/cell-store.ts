@@ -26,8 +26,8 @@ import {
 import { throwIfAborted, unlessAborted } from "./abortable.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { backoffMs, nthDraw } from "../../../src/time/backoff.ts";
-import { pause } from "../../wire/wait.ts";
-import { randomRatio } from "../../runtimes/prerender.ts";
+import { pause } from "../../shared/web/wait.ts";
+import { randomRatio } from "../../shared/runtimes/prerender.ts";
 
 /** The limit on syncs per second of all processes together (our choice). Each sync rewrites the same value. */
 export const MAX_SYNCS_PER_SECOND = 50;

@@ -11,8 +11,8 @@ import { emptyCluster } from "../../../src/sharing/rules/step.ts";
 import { StoreError } from "../../../src/errors.ts";
 import { SHARED_STATE_FORMAT } from "../../../src/model/shared-state.ts";
 import type { CellValue } from "./cell.ts";
-import { parseJson } from "../../wire/exact-json.ts";
-import { randomUuid } from "../../runtimes/prerender.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
+import { randomUuid } from "../../shared/runtimes/prerender.ts";
 
 /** The largest difference between clocks that counts as skew (our choice). Beyond it, one clock is treated as wrong. */
 export const MAX_SKEW_MS = 60_000;

@@ -8,7 +8,7 @@ import { StoreError } from "../../../src/errors.ts";
 import { isClosed, isLocked, storeError } from "./failure.ts";
 import type { DenoKv } from "./kv.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
-import { pause } from "../../wire/wait.ts";
+import { pause } from "../../shared/web/wait.ts";
 
 /**
  * The maximum number of attempts while the database file is locked, after which the call fails as overloaded. The

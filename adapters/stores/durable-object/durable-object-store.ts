@@ -12,7 +12,7 @@ import { readClaimAnswer } from "./claim-answer.ts";
 import { storeErrorOf } from "./failure.ts";
 import type { CoordinatorNamespace, CoordinatorStub, LocationHint } from "./namespace.ts";
 import { invalidReplyError, readReply } from "./reply.ts";
-import { pause } from "../../wire/wait.ts";
+import { pause } from "../../shared/web/wait.ts";
 import { Inspector, kindOf, objectWith } from "../../../src/ports/inspector.ts";
 
 /** Storage for a copy of the shared state, which a new isolate uses if the coordinator is slow or unreachable. */

@@ -17,7 +17,7 @@ import {
 } from "../cell/store-operation.ts";
 import { throwIfAborted } from "../cell/abortable.ts";
 import { createLeases } from "./leases.ts";
-import { randomRatio, randomUuid } from "../../runtimes/prerender.ts";
+import { randomRatio, randomUuid } from "../../shared/runtimes/prerender.ts";
 
 /** The options of `memoryStore()`. */
 export interface MemoryStoreOptions {

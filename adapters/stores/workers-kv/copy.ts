@@ -12,7 +12,7 @@ import { readSnapshot } from "../../../src/sharing/rules/codec.ts";
 import { field, fieldsOf, readNumber } from "../../../src/sharing/rules/read-json.ts";
 import { SHARED_STATE_FORMAT, type Snapshot } from "../../../src/model/shared-state.ts";
 import { ageSnapshot } from "./age-snapshot.ts";
-import { parseJson } from "../../wire/exact-json.ts";
+import { parseJson } from "../../shared/web/exact-json.ts";
 
 /** Encodes a snapshot and the current time as JSON. */
 export function writeCopy(snapshot: Snapshot, now: number): string {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { pause } from "../../wire/wait.ts";
+import { pause } from "../../shared/web/wait.ts";
 import { encodeCluster, readReport } from "../../../src/sharing/rules/codec.ts";
 import { stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
@@ -26,7 +26,7 @@ import { readCopy, writeCopy } from "./copy.ts";
 import type { KvNamespace } from "./namespace.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { Inspector, kindOf, objectWith } from "../../../src/ports/inspector.ts";
-import { epochMs, randomRatio } from "../../runtimes/prerender.ts";
+import { epochMs, randomRatio } from "../../shared/runtimes/prerender.ts";
 
 /** The options of `workersKv()`. */
 export interface WorkersKvOptions {

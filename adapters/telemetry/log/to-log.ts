@@ -8,7 +8,7 @@ import type { HoldfastEvent, Observer } from "../../../mod.ts";
 import { isAtLeast, levelOf, type LogLevel } from "./level.ts";
 import { withoutRepeats } from "./repeats.ts";
 import { sentenceOf } from "./event-message.ts";
-import { epochMs } from "../../runtimes/prerender.ts";
+import { epochMs } from "../../shared/runtimes/prerender.ts";
 
 /** The options of `toLog()`. */
 export interface LogOptions {

@@ -16,7 +16,7 @@ import {
 } from "@opentelemetry/api";
 import { isHoldfastError, type Trace, type TracedAttempt } from "../../../mod.ts";
 import { errorAttributes } from "./attributes.ts";
-import { epochMs } from "../../runtimes/prerender.ts";
+import { epochMs } from "../../shared/runtimes/prerender.ts";
 
 /** The data needed to start a call's span. */
 export interface SpanInit {

@@ -62,7 +62,7 @@ function objectToJson(value: object, path: string, depth: number): Json {
     const count = countOf(value);
     return count === undefined ? items : tagged("rows", [items, count]);
   }
-  // A number of a JSON column that no double holds (`adapters/wire/exact-json.ts`). The format has no tag for it.
+  // A number of a JSON column that no double holds (`adapters/shared/web/exact-json.ts`). The format has no tag for it.
   if (Symbol.for("holdfast.exactNumber") in value) return toJson(Number(value), path, depth);
   if (isDate(value)) return tagged("date", value.getTime());
   if (value instanceof Uint8Array) {

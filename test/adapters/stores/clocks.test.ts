@@ -6,7 +6,7 @@ import type { Snapshot } from "../../../src/model/shared-state.ts";
 import { workersKv } from "../../../adapters/stores/workers-kv/mod.ts";
 import { PersistentState } from "../../../adapters/stores/durable-object/mod.ts";
 import { commandOperation } from "../../../adapters/stores/cell/store-operation.ts";
-import { FakeStorage } from "../cloudflare/fake-object.ts";
+import { FakeStorage } from "../integrations/cloudflare/fake-object.ts";
 import { down, entryOf, type Reporter, reporter, terms, up } from "../contract/store-stage.ts";
 
 const HOUR_MS = 3_600_000;

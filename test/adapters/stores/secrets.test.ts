@@ -2,13 +2,13 @@
 
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import { durableObject, onCloudflare } from "../../../adapters/cloudflare/mod.ts";
+import { durableObject, onCloudflare } from "../../../adapters/integrations/cloudflare/mod.ts";
 import { workersKv } from "../../../adapters/stores/workers-kv/mod.ts";
 import { redisStore } from "../../../adapters/stores/redis/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import type { HoldfastOptions } from "../../../mod.ts";
 import type { Store, StrongStore } from "../../../src/ports/store.ts";
-import { FakeBase, FakeStorage, stateOf } from "../cloudflare/fake-object.ts";
+import { FakeBase, FakeStorage, stateOf } from "../integrations/cloudflare/fake-object.ts";
 import { reporter, storeErrorOf, up } from "../contract/store-stage.ts";
 
 const TEXTS = [

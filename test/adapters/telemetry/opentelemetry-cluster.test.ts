@@ -1,6 +1,6 @@
 import { SpanStatusCode } from "@opentelemetry/api";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { toOpenTelemetry } from "../../../adapters/telemetry/opentelemetry/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Running } from "../../adapters/command/process.ts";
+import type { Running } from "../../adapters/apps/command/process.ts";
 import { type Cluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { CERTIFICATE } from "../../system/workerd/certificate.ts";

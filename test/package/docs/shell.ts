@@ -11,7 +11,7 @@ import process from "node:process";
 import { ROOT } from "../../../scripts/step.ts";
 import { signalAll, tree } from "../../support/cluster/processes.ts";
 import { GaveUp, until } from "../../support/cluster/wait.ts";
-import { type Environment, follow, type Running } from "../../adapters/command/process.ts";
+import { type Environment, follow, type Running } from "../../adapters/apps/command/process.ts";
 
 /** Turns off the tools' downloads, update checks and telemetry. */
 const OFFLINE = {

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { hashToken, newToken } from "../../../adapters/http/mod.ts";
+import { hashToken, newToken } from "../../../adapters/apps/http/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { bundle } from "../../system/workerd/bundle.ts";
 import { startWorkerd, type Workerd } from "../../system/workerd/workerd.ts";

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { ROOT } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
-import type { Ended, Environment } from "../../adapters/command/process.ts";
+import type { Ended, Environment } from "../../adapters/apps/command/process.ts";
 import { blocksIn } from "../docs/blocks.ts";
 import { commandsIn, responseOf, shell, whyNoProgram } from "../docs/shell.ts";
 import { installPacked, linkPackages, type PackedProject } from "../packed.ts";

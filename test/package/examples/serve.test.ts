@@ -41,7 +41,7 @@ test.skipIf(missing)(
       const caller = await (await fetch(`${url}whoami`, { headers })).json();
       expect(caller).toMatchObject({ name: "operator", scopes: ["admin"] });
       await printed(/south is killed/);
-      // The request of the dashboard's button, which test/adapters/http/dashboard/browser presses.
+      // The request of the dashboard's button, which test/adapters/apps/http/dashboard/browser presses.
       const failover = await fetch(`${url}failover`, {
         method: "POST",
         headers: { ...headers, "content-type": "application/json" },

@@ -3,7 +3,7 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { hashToken, newToken } from "../../../adapters/http/mod.ts";
+import { hashToken, newToken } from "../../../adapters/apps/http/mod.ts";
 import { ROOT } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";

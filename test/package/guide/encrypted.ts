@@ -5,7 +5,7 @@
  */
 
 import { join } from "node:path";
-import { CERTIFICATE, KEY } from "../../adapters/postgres/tls-server.ts";
+import { CERTIFICATE, KEY } from "../../adapters/connectors/postgres/tls-server.ts";
 import { type Cluster, startCluster, until } from "../../support/cluster/mod.ts";
 import { writeOwned } from "../../support/cluster/data.ts";
 

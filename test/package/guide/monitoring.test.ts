@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { toConsole, webhook } from "../../../adapters/alerts/mod.ts";
+import { toConsole, webhook } from "../../../adapters/telemetry/alerts/mod.ts";
 import {
   type Alert,
   type AvailabilitySystem,
   AvailabilitySystemBuilder,
   DEFAULT_ALERTS,
 } from "../../../mod.ts";
-import { type Receiver, receiver, SECRET } from "../../adapters/alerts/receiver.ts";
+import { type Receiver, receiver, SECRET } from "../../adapters/telemetry/alerts/receiver.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { createUsers, endpoint } from "./users.ts";
 

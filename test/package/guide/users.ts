@@ -4,7 +4,7 @@
  * @module
  */
 
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { databaseEndpoint, type EndpointOptions, type RoleName } from "../../../mod.ts";
 import type { Cluster, ClusterNode } from "../../support/cluster/mod.ts";
 

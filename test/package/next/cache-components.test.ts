@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connect as connectMysql } from "../../../adapters/connectors/planetscale/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { planetscaleGround } from "../../adapters/connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../adapters/connectors/planetscale/mysql.ts";
 import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";

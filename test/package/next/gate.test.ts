@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 
 const connector = neon({
   url: "postgres://u:p@ep-a.eu-central-1.aws.neon.tech/shop",

@@ -1,12 +1,12 @@
 /** In Next.js a write reaches the database each time, and a page that reads is not frozen when the application is built. */
 
 import { describe, expect, test } from "vitest";
-import { webhook } from "../../../adapters/alerts/mod.ts";
+import { webhook } from "../../../adapters/telemetry/alerts/mod.ts";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { remote } from "../../../adapters/connectors/remote/mod.ts";
 import { type Connector, createHoldfast, type Holdfast } from "../../../mod.ts";
-import { ALERT } from "../../adapters/alerts/runtime.ts";
+import { ALERT } from "../../adapters/telemetry/alerts/runtime.ts";
 import { DynamicServerError, patchFetch, type Segment } from "./patched-fetch.ts";
 
 /** A connector, and an answer of what it speaks to. */

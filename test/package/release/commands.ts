@@ -21,7 +21,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm test",
   "npm test -- test/src/time -t smooth",
   "npm test -- test/system/scenario -u",
-  "npx vitest run test/adapters/postgres/types/page.test.ts -u",
+  "npx vitest run test/adapters/shared/postgres/types/page.test.ts -u",
   "npm run fmt",
   "npm run api",
   "npm run dashboard",

@@ -11,7 +11,7 @@ await inspector.post("Profiler.startPreciseCoverage", { callCount: true });
 const [url = "", platform] = process.argv.slice(2);
 const isWorker = platform === "worker";
 if (isWorker) Object.defineProperty(navigator, "userAgent", { value: "Cloudflare-Workers" });
-const { connect } = await import("../../../adapters/postgres/mod.ts");
+const { connect } = await import("../../../adapters/connectors/postgres/mod.ts");
 // Time stands still, so that a busy machine runs the same functions.
 performance.now = () => 1_000;
 Object.assign(globalThis, { setTimeout: () => 0 });

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HINTS_FILE } from "../../../scripts/bundling/compile-hints.ts";
 import { ROOT, run } from "../../../scripts/step.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Cluster, startCluster } from "../../support/cluster/mod.ts";
 
 export type RanFunction = Readonly<Record<"file" | "name", string>>;

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
-import { socketFailure } from "../../../adapters/postgres/protocol/failure.ts";
+import { socketFailure } from "../../../adapters/shared/postgres/protocol/failure.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { virtualRuntime } from "../../support/virtual.ts";
 import { errorOf, soloStage } from "../../support/stage/mod.ts";

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { holdfastApp } from "../../../adapters/http/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { holdfastApp } from "../../../adapters/apps/http/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Connector, createHoldfast } from "../../../mod.ts";
 
 function clientOf(real: Connector) {

@@ -5,10 +5,10 @@ import { describe, expect, test } from "vitest";
 import { connect as connectNeon } from "../../../adapters/connectors/neon/mod.ts";
 import { connect as connectPlanetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { drizzle } from "../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect as connectPostgres } from "../../../adapters/postgres/mod.ts";
+import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect as connectPostgres } from "../../../adapters/connectors/postgres/mod.ts";
 
 const DEFERRED = { deferUrlCheck: true };
 const REFUSED = { code: "OPTION", executed: "no" };

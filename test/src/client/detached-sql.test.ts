@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 
 test("the client's sql runs in the session that is current at the call", async () => {
   await using db = connect([scripted(), scripted({ role: "replica" })]);

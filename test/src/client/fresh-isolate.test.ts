@@ -7,7 +7,7 @@ const DESCRIPTIONS = Object.values(OPTION_TABLE).map(({ says }) => says);
 describe("the bundle of connect()", () => {
   let text = "";
   beforeAll(async () => {
-    ({ text } = await bundle('export { connect } from "./adapters/postgres/mod.ts";'));
+    ({ text } = await bundle('export { connect } from "./adapters/connectors/postgres/mod.ts";'));
   });
 
   test("has the options' descriptions only if OPTION_TABLE is imported", async () => {

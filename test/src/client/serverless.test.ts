@@ -2,8 +2,8 @@
 
 import { attachDatabasePool, waitUntil } from "@vercel/functions";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type Holdfast,
   type HoldfastEvent,

@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import type { ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
-import { toHosts } from "../../../adapters/postgres/connection/several-hosts.ts";
-import type { SessionType } from "../../../adapters/postgres/config/url.ts";
+import { toHosts } from "../../../adapters/shared/postgres/connecting/several-hosts.ts";
+import type { SessionType } from "../../../adapters/shared/postgres/config/url.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { RetryStrategy } from "../../../mod.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";

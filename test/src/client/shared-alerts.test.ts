@@ -1,7 +1,7 @@
 /** Which alerts the clients of one store show, and which sinks get them. */
 
 import { describe, expect, test } from "vitest";
-import { toConsole, webhook } from "../../../adapters/alerts/mod.ts";
+import { toConsole, webhook } from "../../../adapters/telemetry/alerts/mod.ts";
 import type { Alert, AlertRule, Holdfast } from "../../../mod.ts";
 import { digest } from "../../../src/model/digest.ts";
 import { sinkNames } from "../../../src/sharing/rules/identity/sink-name.ts";

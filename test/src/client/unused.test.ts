@@ -3,8 +3,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { processInstances } from "../../../adapters/runtimes/instances.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { processInstances } from "../../../adapters/shared/runtimes/instances.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { scripted, type ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
 import {
   createHoldfast,

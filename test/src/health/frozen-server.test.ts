@@ -1,8 +1,8 @@
 /** A real server is frozen until holdfast has found it down. All work that was running goes on. */
 
 import { expect, test } from "vitest";
-import { copyFrom } from "../../../adapters/copy/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { copyFrom } from "../../../adapters/integrations/copy/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import { startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 

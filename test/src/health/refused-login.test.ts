@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { holdfastApp } from "../../../adapters/http/mod.ts";
+import { holdfastApp } from "../../../adapters/apps/http/mod.ts";
 import { summarise } from "../../../dashboard/text/summary.ts";
 import { errorOf, failure, type Stage, stage, told } from "../../support/stage/mod.ts";
 import { read, sharedStage } from "../../support/stage/shared.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Lag } from "../../../adapters/postgres/admin/replication-lag.ts";
+import { Lag } from "../../../adapters/shared/postgres/admin/replication-lag.ts";
 import { stage, type StageOptions } from "../../support/stage/mod.ts";
 import { read, sharedStage } from "../../support/stage/shared.ts";
 import { readFor, statsOf } from "../../support/stage/watch.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { connect as connectNeon } from "../../../adapters/connectors/neon/mod.ts";
-import { connect as connectPostgres } from "../../../adapters/postgres/mod.ts";
+import { connect as connectPostgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { OptionError } from "../../../mod.ts";
 
 test("each problem is a sentence on its own line, followed by its advice", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import { createHoldfast, OptionError } from "../../../mod.ts";
 

@@ -5,10 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { hashToken, holdfastApp, newToken } from "../../../adapters/http/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
-import { socketFailure } from "../../../adapters/postgres/protocol/failure.ts";
-import { problemOf } from "../../../adapters/wire/problem-of.ts";
+import { hashToken, holdfastApp, newToken } from "../../../adapters/apps/http/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { socketFailure } from "../../../adapters/shared/postgres/protocol/failure.ts";
+import { problemOf } from "../../../adapters/shared/api-format/problem-of.ts";
 import { type Connector, createHoldfast, type Holdfast, type HoldfastError } from "../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 

@@ -2,7 +2,7 @@
 
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import { ground } from "../../adapters/pg/ground.ts";
+import { ground } from "../../adapters/integrations/pg/ground.ts";
 
 const here = ground(`create table users (email text unique, role text);
   insert into users values ('ann@example.com', 'user');

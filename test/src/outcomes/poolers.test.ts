@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { connectFailureFinding } from "../../../adapters/command/doctor/checks/reachability.ts";
-import type { UrlHost } from "../../../adapters/command/doctor/facts.ts";
+import { connectFailureFinding } from "../../../adapters/apps/command/doctor/checks/reachability.ts";
+import type { UrlHost } from "../../../adapters/apps/command/doctor/facts.ts";
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { loginError, serverError, serverFatal, words } from "./failures.ts";
 

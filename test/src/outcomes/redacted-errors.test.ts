@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { copyFrom } from "../../../adapters/copy/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { copyFrom } from "../../../adapters/integrations/copy/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast, QueryError } from "../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 

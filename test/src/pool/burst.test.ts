@@ -2,7 +2,7 @@
 
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { caught, next, soloStage, stage } from "../../support/stage/mod.ts";
 
 function times<T>(length: number, call: () => Promise<T>): Promise<T[]> {

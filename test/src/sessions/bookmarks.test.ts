@@ -3,7 +3,7 @@
  */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { ReadYourWritesOptions } from "../../../src/options/types.ts";

@@ -2,9 +2,9 @@
 
 import { Hono } from "hono";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { holdfastMiddleware } from "../../../adapters/http/middleware.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import { holdfastMiddleware } from "../../../adapters/apps/http/middleware.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type Holdfast, sessionPerRequest } from "../../../mod.ts";
 import {

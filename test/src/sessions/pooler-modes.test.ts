@@ -4,8 +4,8 @@ import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Connector, createHoldfast, type Holdfast, type Session } from "../../../mod.ts";
 import {
   type Cluster,
@@ -17,7 +17,7 @@ import {
   whyNoCluster,
   whyNoPooler,
 } from "../../support/cluster/mod.ts";
-import { startDouble } from "../../adapters/postgres/hyperdrive/double.ts";
+import { startDouble } from "../../adapters/connectors/postgres/hyperdrive/double.ts";
 
 const MODES = ["session", "transaction", "statement"] as const;
 const CONNECTORS: [string, (url: string) => Connector][] = [

@@ -8,9 +8,9 @@ import { Kysely, sql } from "kysely";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type Connector,
   createHoldfast,

@@ -1,9 +1,13 @@
 /** Deploys that change the list of URLs, and several databases under one key. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { durableObject, onCloudflare, workersKv } from "../../../adapters/cloudflare/mod.ts";
+import {
+  durableObject,
+  onCloudflare,
+  workersKv,
+} from "../../../adapters/integrations/cloudflare/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { postgres } from "../../../adapters/postgres/postgres.ts";
+import { postgres } from "../../../adapters/connectors/postgres/postgres.ts";
 import { type Cell, cellStore } from "../../../adapters/stores/cell/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import {
@@ -15,7 +19,11 @@ import {
   type Store,
 } from "../../../mod.ts";
 import { toCluster } from "../../../src/sharing/rules/read-state.ts";
-import { FakeBase, FakeStorage, stateOf } from "../../adapters/cloudflare/fake-object.ts";
+import {
+  FakeBase,
+  FakeStorage,
+  stateOf,
+} from "../../adapters/integrations/cloudflare/fake-object.ts";
 import { entryOf } from "../../adapters/contract/store-stage.ts";
 
 beforeEach(() =>

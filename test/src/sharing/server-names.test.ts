@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { pooled } from "../../../adapters/cloudflare/mod.ts";
+import { pooled } from "../../../adapters/integrations/cloudflare/mod.ts";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { postgres } from "../../../adapters/postgres/postgres.ts";
+import { postgres } from "../../../adapters/connectors/postgres/postgres.ts";
 import type { Connector } from "../../../mod.ts";
 import { digest } from "../../../src/model/digest.ts";
 import { serverNames } from "../../../src/sharing/rules/identity/server-name.ts";

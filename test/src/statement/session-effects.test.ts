@@ -1,8 +1,8 @@
 /** What holdfast/pg and the driver conclude from the analysis of a text. */
 
 import { expect, test } from "vitest";
-import { needsOf } from "../../../adapters/pg/state/needs.ts";
-import { factsOf } from "../../../adapters/postgres/connection/sql/text-facts.ts";
+import { needsOf } from "../../../adapters/integrations/pg/state/needs.ts";
+import { factsOf } from "../../../adapters/shared/postgres/sql/text-facts.ts";
 import { tokenize } from "../../../src/statement/lexer.ts";
 import { readSessionUse } from "../../../src/statement/session/session-state.ts";
 import { createPlans, planFor } from "../../../src/statement/statement-cache.ts";

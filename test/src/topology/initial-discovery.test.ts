@@ -1,7 +1,7 @@
 /** A client that starts beside two primaries: its first calls wait until it is decided which one is right. */
 
 import { describe, expect, test } from "vitest";
-import { toHosts } from "../../../adapters/postgres/connection/several-hosts.ts";
+import { toHosts } from "../../../adapters/shared/postgres/connecting/several-hosts.ts";
 import type { EndpointOptions } from "../../../src/options/types.ts";
 import { INSERT, type Node, Platform, promote, rolesOf, writesOn } from "./platform.ts";
 

@@ -1,7 +1,7 @@
 /** Which replicas serve after a failover, on real servers and for a role without `pg_read_all_stats`. */
 
 import { describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import {
   type Cluster,

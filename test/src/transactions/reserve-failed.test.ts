@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 
 const PID = "select pg_backend_pid() as pid";

@@ -3,7 +3,7 @@
  */
 
 import { afterAll, beforeAll } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../mod.ts";
 import { type Cluster, startCluster } from "./mod.ts";
 

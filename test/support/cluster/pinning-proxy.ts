@@ -8,7 +8,7 @@
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { frame, int, nul, WELCOME } from "../../adapters/postgres/messages.ts";
+import { frame, int, nul, WELCOME } from "../../adapters/connectors/postgres/messages.ts";
 
 const CANCEL_REQUEST = 80877102;
 const PROTOCOL_3 = 196608;

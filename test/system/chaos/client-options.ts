@@ -2,7 +2,7 @@
  * How the clients of a chaos run use holdfast: the one place that says so.
  */
 
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { HoldfastOptions, Observer, QueryOptions, TransactionOptions } from "../../../mod.ts";
 
 /** A server as a client is told it. */

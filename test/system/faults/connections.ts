@@ -2,7 +2,7 @@
  * How many connections each server has from the holdfast under test, by the servers' own account.
  */
 
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Connector } from "../../../mod.ts";
 import { type Cluster, until } from "../../support/cluster/mod.ts";
 

@@ -3,10 +3,14 @@
  */
 
 import { expect, test } from "vitest";
-import { durableObject, onCloudflare } from "../../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { durableObject, onCloudflare } from "../../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { HoldfastEvent } from "../../../mod.ts";
-import { FakeBase, FakeStorage, stateOf } from "../../adapters/cloudflare/fake-object.ts";
+import {
+  FakeBase,
+  FakeStorage,
+  stateOf,
+} from "../../adapters/integrations/cloudflare/fake-object.ts";
 import { failoverGrants, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { down, reporter, up } from "../../adapters/contract/store-stage.ts";
 

@@ -1,7 +1,7 @@
 /** One of many processes at a server with few connections: its callers call until it is told to stop. */
 
 import process from "node:process";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 
 /** More than a pool has connections. */

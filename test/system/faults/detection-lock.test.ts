@@ -1,8 +1,8 @@
 /** The advisory lock with which a pooler's mode is detected, when another client is faster. */
 
 import { expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
-import { createWebClock } from "../../../adapters/runtimes/web-clock.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { createWebClock } from "../../../adapters/shared/runtimes/web-clock.ts";
 import { lendingOf } from "../../../src/health/detect-pooler.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import { startCluster, startPooler, whyNoCluster, whyNoPooler } from "../../support/cluster/mod.ts";

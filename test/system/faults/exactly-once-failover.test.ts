@@ -1,5 +1,5 @@
 import { createHoldfast, type Holdfast, type HoldfastError } from "../../../mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import {
   type Cluster,

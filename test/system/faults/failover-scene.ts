@@ -10,7 +10,7 @@ import {
   type HoldfastEvent,
   type HoldfastOptions,
 } from "../../../mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Cluster, failoverGrants, startCluster, until } from "../../support/cluster/mod.ts";
 
 /** Between two writes. */

@@ -1,8 +1,8 @@
 /** An application's tests may install fake timers and never advance them. */
 
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { createWebClock } from "../../../adapters/runtimes/web-clock.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { createWebClock } from "../../../adapters/shared/runtimes/web-clock.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { oneServer } from "./one-server.ts";

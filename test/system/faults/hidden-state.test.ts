@@ -2,8 +2,8 @@
 
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import {
   type Cluster,

@@ -2,7 +2,7 @@
 
 import driver from "postgres";
 import { beforeEach, describe, expect, test } from "vitest";
-import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
+import { postgres, type PostgresOptions } from "../../../adapters/connectors/postgres/mod.ts";
 import { failoverGrants, whyNoCluster } from "../../support/cluster/mod.ts";
 import { oneServer } from "./one-server.ts";
 

@@ -1,7 +1,7 @@
 /** No new login works on a real server, and the open connections do. More callers come than there are connections. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
+import { postgres, type PostgresOptions } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import {
   type Cluster,

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { createHoldfast, type HoldfastEvent } from "../../../mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster();

@@ -1,5 +1,5 @@
 import { createHoldfast } from "../../../mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import {
   type Cluster,

@@ -5,7 +5,7 @@
 
 import { expect, test } from "vitest";
 import { createHoldfast, type Holdfast, type HoldfastEvent } from "../../../mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type Cluster,
   type ClusterNode,

@@ -1,7 +1,7 @@
 /** One real server for the tests of a file, and clients of it that are closed after each test. */
 
 import { afterAll, afterEach, beforeAll } from "vitest";
-import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
+import { postgres, type PostgresOptions } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import { type AdminRow, type Cluster, startCluster } from "../../support/cluster/mod.ts";
 

@@ -3,9 +3,9 @@
 import { Kysely, sql } from "kysely";
 import pg from "pg";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { postgres, type PostgresOptions } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions, type Tracer } from "../../../mod.ts";
 import {
   type Cluster,

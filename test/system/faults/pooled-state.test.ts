@@ -1,7 +1,7 @@
 /** Behind a pooler in transaction mode, what one client leaves on a session is the next one's. */
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import {
   type Cluster,

@@ -1,7 +1,7 @@
 /** A switchover of servers that the application reaches through a PgBouncer each. */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import {
   type Cluster,

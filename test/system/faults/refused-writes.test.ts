@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../mod.ts";
-import { connect as connectTo, postgres } from "../../../adapters/postgres/mod.ts";
+import { connect as connectTo, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type Cluster,
   type ClusterNode,
@@ -16,7 +16,7 @@ import {
   whyNoPooler,
 } from "../../support/cluster/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);

@@ -5,8 +5,8 @@
 
 import pg from "pg";
 import { expect, test } from "vitest";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import { startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 

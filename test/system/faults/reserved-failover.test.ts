@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import { failoverGrants, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 

@@ -1,7 +1,7 @@
 /** The only database restarts under load: nobody who has time left sees it. */
 
 import { expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../src/entries/create-holdfast.ts";
 import { startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 

@@ -3,7 +3,7 @@
  */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 

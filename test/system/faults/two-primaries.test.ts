@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type ClusterNode,
   failoverGrants,

@@ -1,11 +1,11 @@
 /** An old primary runs again at the first address and has stray writes. No new client writes there, in any way. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { copyFrom } from "../../../adapters/copy/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
+import { copyFrom } from "../../../adapters/integrations/copy/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
-import { webRuntime } from "../../../adapters/runtimes/web.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { webRuntime } from "../../../adapters/shared/runtimes/web.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import type { Connector } from "../../../src/ports/connector.ts";

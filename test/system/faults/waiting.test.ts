@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../src/entries/create-holdfast.ts";
 import type { HoldfastEvent } from "../../../src/model/event.ts";
 import { startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";

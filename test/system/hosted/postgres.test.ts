@@ -1,6 +1,6 @@
 import { Client } from "pg";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { type Double, startDouble } from "../../adapters/connectors/neon/double.ts";
 import { LIMIT, withConnection } from "../../adapters/contract/connector/stage.ts";
 import {

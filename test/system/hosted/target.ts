@@ -7,9 +7,9 @@ import {
 } from "../../../adapters/connectors/neon/hosts.ts";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
-import { readConnectionString } from "../../../adapters/postgres/config/connection-string.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
-import { isLoopback } from "../../../adapters/wire/loopback.ts";
+import { readConnectionString } from "../../../adapters/shared/postgres/config/connection-string.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { isLoopback } from "../../../adapters/shared/web/loopback.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { Assumptions } from "./assumptions/assumption.ts";
 import { neonAssumptions } from "./assumptions/neon.ts";

@@ -2,8 +2,8 @@
 
 import pg from "pg";
 import { Sequelize } from "sequelize";
-import { Client as HoldfastClient } from "../../../adapters/pg/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { Client as HoldfastClient } from "../../../adapters/integrations/pg/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 
 export type Query = (text: string) => Promise<unknown>;
 

@@ -1,6 +1,6 @@
 /** The application of the simulated day, with the Redis store. Runs in workerd and in Node. */
 
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { type EvalScript, redisStore } from "../../../adapters/stores/redis/mod.ts";
 import { type Holdfast, sessionPerRequest } from "../../../mod.ts";
 

@@ -2,7 +2,7 @@
 
 import { Redis } from "@upstash/redis/cloudflare";
 import { env } from "cloudflare:workers";
-import { watchdog } from "../../../adapters/cloudflare/mod.ts";
+import { watchdog } from "../../../adapters/integrations/cloudflare/mod.ts";
 import { viaUpstash } from "../../../adapters/stores/redis/mod.ts";
 import { type Holdfast, sessionPerRequest } from "../../../mod.ts";
 import { createClient, serve } from "./application.ts";

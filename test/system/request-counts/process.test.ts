@@ -1,7 +1,7 @@
 /** The logins of a new client in a process that runs health checks. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { countRoundTrips } from "../workerd/round-trips.ts";

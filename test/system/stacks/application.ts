@@ -2,10 +2,10 @@
 
 import { sql as drizzleSql } from "drizzle-orm";
 import { Kysely, sql as kyselySql } from "kysely";
-import { copyFrom, copyTo } from "../../../adapters/copy/mod.ts";
-import { drizzle } from "../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import { copyFrom, copyTo } from "../../../adapters/integrations/copy/mod.ts";
+import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions, lazySql, sql } from "../../../mod.ts";
 
 export type Cases = Record<string, (db: Holdfast) => Promise<unknown>>;

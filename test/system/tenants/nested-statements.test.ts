@@ -2,7 +2,7 @@
 
 import { Readable } from "node:stream";
 import { describe, expect, test } from "vitest";
-import { copyTo } from "../../../adapters/copy/mod.ts";
+import { copyTo } from "../../../adapters/integrations/copy/mod.ts";
 import { type Holdfast, lazySql, type Session, sql } from "../../../mod.ts";
 import { as, missing, NOBODY, tenants, WAYS, WHO } from "./tenants.ts";
 

@@ -3,9 +3,9 @@ import { drizzle as drizzleOverPg } from "drizzle-orm/node-postgres";
 import { pgTable, text } from "drizzle-orm/pg-core";
 import { Kysely, PostgresDialect } from "kysely";
 import { describe, expect, test } from "vitest";
-import { drizzle } from "../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
+import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { ORDINARY } from "../../support/cluster/mod.ts";
 import { as, missing, NOBODY, TENANTS, tenants, WHO } from "./tenants.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type Session } from "../../../mod.ts";
 import { startPooler, until } from "../../support/cluster/mod.ts";
 import { countRoundTrips } from "../workerd/round-trips.ts";

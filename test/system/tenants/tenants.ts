@@ -3,7 +3,7 @@
 import { afterAll, beforeAll } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type Connector,
   createHoldfast,
@@ -19,7 +19,7 @@ import {
   whyNoCluster,
   whyNoPooler,
 } from "../../support/cluster/mod.ts";
-import * as hyperdrive from "../../adapters/postgres/hyperdrive/double.ts";
+import * as hyperdrive from "../../adapters/connectors/postgres/hyperdrive/double.ts";
 import * as neonDouble from "../../adapters/connectors/neon/double.ts";
 
 export const missing: string | undefined = whyNoCluster() ?? whyNoPooler();

@@ -4,7 +4,7 @@
  */
 
 import { DurableObject } from "cloudflare:workers";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { ConnectorGround } from "../../adapters/contract/connector/mod.ts";
 import { answer } from "./contract-in-place.ts";
 

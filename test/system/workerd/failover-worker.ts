@@ -9,8 +9,8 @@ import {
   durableObject,
   type OnCloudflare,
   onCloudflare,
-} from "../../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { HoldfastEvent, Session } from "../../../mod.ts";
 import type { Answer, FailoverShape, Order } from "./failover-orders.ts";
 

@@ -2,7 +2,11 @@
 
 import { env } from "cloudflare:workers";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { connect, type HyperdriveBinding, postgres } from "../../../adapters/postgres/mod.ts";
+import {
+  connect,
+  type HyperdriveBinding,
+  postgres,
+} from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 

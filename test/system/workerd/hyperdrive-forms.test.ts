@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
-import { type Double, startDouble } from "../../adapters/postgres/hyperdrive/double.ts";
+import { type Double, startDouble } from "../../adapters/connectors/postgres/hyperdrive/double.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";
 
 const missing = whyNoCluster();

@@ -1,6 +1,6 @@
 /** Sends each kind of value for one type, directly or through a Hyperdrive binding, and reports what became of it. */
 
-import { connect, type HyperdriveBinding } from "../../../adapters/postgres/mod.ts";
+import { connect, type HyperdriveBinding } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 
 const VALUES: readonly unknown[] = [

@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Recorder, startRecorder } from "../../adapters/postgres/hyperdrive/recorder.ts";
+import {
+  type Recorder,
+  startRecorder,
+} from "../../adapters/connectors/postgres/hyperdrive/recorder.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";
 

@@ -1,8 +1,8 @@
 /** A Worker over Hyperdrive bindings as its user writes it: holdfast at module scope, a session in each request. */
 
 import { env } from "cloudflare:workers";
-import { type HyperdriveBinding, postgres } from "../../../adapters/postgres/mod.ts";
-import { workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { type HyperdriveBinding, postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import type { QueryOptions } from "../../../src/options/call.ts";
 

@@ -1,6 +1,6 @@
 /** A KV store in workerd: `/tell` syncs one report from this isolate's own store. */
 
-import { type KvNamespace, workersKv } from "../../../adapters/cloudflare/mod.ts";
+import { type KvNamespace, workersKv } from "../../../adapters/integrations/cloudflare/mod.ts";
 import type { Report } from "../../../mod.ts";
 import { RULES } from "../../adapters/contract/store-stage.ts";
 

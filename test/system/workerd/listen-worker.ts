@@ -1,7 +1,11 @@
 /** A Worker that listens in its requests and in a Durable Object. */
 
 import { DurableObject, env as bindings } from "cloudflare:workers";
-import { connect, type HyperdriveBinding, postgres } from "../../../adapters/postgres/mod.ts";
+import {
+  connect,
+  type HyperdriveBinding,
+  postgres,
+} from "../../../adapters/connectors/postgres/mod.ts";
 
 const env = bindings as unknown as {
   readonly URL: string;

@@ -13,8 +13,12 @@ import {
   poolObject,
   watchdog,
   workersKv,
-} from "../../../adapters/cloudflare/mod.ts";
-import { connect, type HyperdriveBinding, postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import {
+  connect,
+  type HyperdriveBinding,
+  postgres,
+} from "../../../adapters/connectors/postgres/mod.ts";
 
 const env = bindings as unknown as {
   readonly FIRST: HyperdriveBinding;

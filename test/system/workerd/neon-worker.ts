@@ -2,7 +2,7 @@
 
 import { env } from "cloudflare:workers";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
-import { workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { streamAndListen } from "../../adapters/connectors/neon/websocket/features.ts";
 

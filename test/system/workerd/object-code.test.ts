@@ -12,7 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** esbuild names each source in a comment before its code. */
 const SOURCES = {
-  coordinator: ["adapters/cloudflare/coordinator.ts", "src/sharing/rules/step.ts"],
+  coordinator: ["adapters/integrations/cloudflare/coordinator.ts", "src/sharing/rules/step.ts"],
   pool: ["src/pool/pool-proxy.ts", "src/pool/pool-proxy-client.ts"],
 };
 

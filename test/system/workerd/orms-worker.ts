@@ -8,9 +8,9 @@ import { eq, sql } from "drizzle-orm";
 import { drizzle as overPool } from "drizzle-orm/node-postgres";
 import { type PgDatabase, type PgQueryResultHKT, pgTable, text } from "drizzle-orm/pg-core";
 import type pg from "pg";
-import { drizzle } from "../../../adapters/drizzle/mod.ts";
-import { Client, Pool } from "../../../adapters/pg/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
+import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { sessionPerRequest } from "../../../mod.ts";
 
 const db = connect([String(env["PRIMARY"]), String(env["REPLICA"])], {

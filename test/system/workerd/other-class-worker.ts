@@ -1,7 +1,10 @@
 /** A Worker whose store is bound to what is no coordinator: `/<class>/<method>` tells the error. */
 
 import { DurableObject } from "cloudflare:workers";
-import { type CoordinatorNamespace, durableObject } from "../../../adapters/cloudflare/mod.ts";
+import {
+  type CoordinatorNamespace,
+  durableObject,
+} from "../../../adapters/integrations/cloudflare/mod.ts";
 
 /** As objects were before they had methods that can be called from outside. */
 export class Old {

@@ -1,8 +1,8 @@
 /** An application's own Durable Object, which runs the scenario that the path names. */
 
 import { DurableObject, env } from "cloudflare:workers";
-import { Client, Pool } from "../../../adapters/pg/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { CONFIRMED_MS } from "../../../src/topology/rules/primary-contest.ts";
 

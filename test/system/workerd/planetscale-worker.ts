@@ -1,7 +1,7 @@
 /** A Worker on PlanetScale: one holdfast in global scope, a session in each request. */
 
 import { env } from "cloudflare:workers";
-import { workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { endpointsAt, journey } from "../../adapters/connectors/planetscale/journey.ts";
 

@@ -8,8 +8,8 @@ import {
   pooled,
   type PooledConnector,
   type PoolNamespace,
-} from "../../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import type { ConnectorGround } from "../../adapters/contract/connector/mod.ts";
 import { answer } from "./contract-in-place.ts";

@@ -7,9 +7,9 @@ import {
   type PoolClass,
   pooled,
   type PoolNamespace,
-} from "../../../adapters/cloudflare/mod.ts";
-import { holdfastApp } from "../../../adapters/http/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { holdfastApp } from "../../../adapters/apps/http/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Context } from "hono";
 
 interface Env {

@@ -1,9 +1,13 @@
 /** A Worker with `holdfast/pg` over a pool object. */
 
 import { DurableObject, env } from "cloudflare:workers";
-import { pooled, type PooledOptions, poolObject } from "../../../adapters/cloudflare/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+import {
+  pooled,
+  type PooledOptions,
+  poolObject,
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 
 const { URL, Pools: by } = env as { URL: string; Pools: PooledOptions["by"] };
 const db = connect(pooled(postgres(URL), { by, endpoint: "shop" }));

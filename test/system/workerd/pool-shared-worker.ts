@@ -10,8 +10,8 @@ import {
   type PoolClass,
   pooled,
   type PoolNamespace,
-} from "../../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 
 interface Env {
   readonly FIRST: string;

@@ -9,8 +9,8 @@ import {
   type PoolClass,
   pooled,
   type PooledConnector,
-} from "../../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import type { PoolDeed } from "./pool-orders.ts";
 

@@ -1,8 +1,8 @@
 /** What a fresh connection costs in a Worker, counted in round trips on the line. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openGate } from "../../adapters/postgres/gate.ts";
-import { report, WELCOME } from "../../adapters/postgres/messages.ts";
+import { openGate } from "../../adapters/connectors/postgres/gate.ts";
+import { report, WELCOME } from "../../adapters/connectors/postgres/messages.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import type { Deed, Told } from "./orders.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";

@@ -2,8 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openGate } from "../../adapters/postgres/gate.ts";
-import { CERTIFICATE as PRIVATE_CA, tlsServer } from "../../adapters/postgres/tls-server.ts";
+import { openGate } from "../../adapters/connectors/postgres/gate.ts";
+import {
+  CERTIFICATE as PRIVATE_CA,
+  tlsServer,
+} from "../../adapters/connectors/postgres/tls-server.ts";
 import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startEncrypted } from "../../package/guide/encrypted.ts";
 import { CERTIFICATE, KEY } from "./certificate.ts";

@@ -4,8 +4,8 @@
  */
 
 import { DurableObject } from "cloudflare:workers";
-import { postgres } from "../../../adapters/postgres/mod.ts";
-import { durableObjectRuntime, workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { durableObjectRuntime, workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Order, Told } from "./orders.ts";

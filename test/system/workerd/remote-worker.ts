@@ -1,7 +1,7 @@
 /** A Worker without TCP and without Node's modules, on another holdfast: one in global scope, a session in each request. */
 
 import { env } from "cloudflare:workers";
-import { workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { journey, type JourneyTask } from "../../adapters/connectors/remote/journey.ts";
 

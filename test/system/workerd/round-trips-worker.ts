@@ -1,6 +1,6 @@
 /** A Worker that does one job in each request. The first request with a list of addresses makes the client for it. */
 
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { type Job, JOBS } from "./round-trips-jobs.ts";
 

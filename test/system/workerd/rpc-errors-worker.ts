@@ -1,7 +1,7 @@
 /** Errors thrown behind RPC: `/<way>/<failure>` tells what the caller sees of one. */
 
 import { DurableObject, env, WorkerEntrypoint } from "cloudflare:workers";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { ConflictError, type Holdfast, isHoldfastError, type Session } from "../../../mod.ts";
 
 const db: Holdfast = connect(String(env["URL"]));

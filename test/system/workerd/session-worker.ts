@@ -3,8 +3,8 @@
  */
 
 import { env } from "cloudflare:workers";
-import { postgres } from "../../../adapters/postgres/mod.ts";
-import { workersRuntime } from "../../../adapters/runtimes/workers.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { workersRuntime } from "../../../adapters/shared/runtimes/workers.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { DurableObject } from "cloudflare:workers";
-import { postgres } from "../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import {
   type CoordinatorClass,
   type CoordinatorNamespace,
@@ -13,7 +13,7 @@ import {
   onCloudflare,
   type Reply,
   workersKv,
-} from "../../../adapters/cloudflare/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
 import type { Command, HoldfastOptions, IsolationCommand, Session } from "../../../mod.ts";
 import type { Burst, Load, Mood, ObjectSays, Shape } from "./shared-orders.ts";
 

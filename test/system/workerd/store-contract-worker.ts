@@ -7,7 +7,7 @@ import {
   type CoordinatorClass,
   durableObject,
   onCloudflare,
-} from "../../../adapters/cloudflare/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import type { HoldfastOptions } from "../../../mod.ts";
 import { storeContract } from "../../adapters/contract/store.ts";

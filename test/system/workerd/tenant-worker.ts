@@ -6,8 +6,8 @@ import {
   type PoolClass,
   pooled,
   type PoolNamespace,
-} from "../../../adapters/cloudflare/mod.ts";
-import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+} from "../../../adapters/integrations/cloudflare/mod.ts";
+import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { tenantApp } from "../tenants/tenant-app.ts";
 
 type Env = { readonly HoldfastPool: PoolNamespace };

@@ -1,8 +1,8 @@
 /** A Worker that copies a request's body in and a table out, and runs the scenario of streams and COPY. */
 
 import { env } from "cloudflare:workers";
-import { copyFrom, copyTo } from "../../../adapters/copy/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { copyFrom, copyTo } from "../../../adapters/integrations/copy/mod.ts";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { runScenario } from "../../src/streaming/server/transfer-scenario.ts";
 
 const db = connect(String(env["URL"]));

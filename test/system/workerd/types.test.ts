@@ -10,8 +10,8 @@ import { blocksIn, blocksOf, isWorker } from "../../package/docs/blocks.ts";
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const WORKER = `
 import { DurableObject } from "cloudflare:workers";
-import { durableObject, type OnCloudflare, onCloudflare, pooled, workersKv } from "./holdfast/adapters/cloudflare/mod.js";
-import { postgres } from "./holdfast/adapters/postgres/mod.js";
+import { durableObject, type OnCloudflare, onCloudflare, pooled, workersKv } from "./holdfast/adapters/integrations/cloudflare/mod.js";
+import { postgres } from "./holdfast/adapters/connectors/postgres/mod.js";
 
 const holdfast: OnCloudflare<Env> = onCloudflare((env) => ({
   endpoints: [
@@ -36,8 +36,8 @@ export default {
 /** No type is declared: `Env` names the classes, which are made of the client, which is made of `Env`. */
 const AT_MODULE_SCOPE = `
 import { DurableObject, env } from "cloudflare:workers";
-import { coordinator, durableObject, pooled, poolObject, watchdog, workersKv } from "./holdfast/adapters/cloudflare/mod.js";
-import { connect, postgres } from "./holdfast/adapters/postgres/mod.js";
+import { coordinator, durableObject, pooled, poolObject, watchdog, workersKv } from "./holdfast/adapters/integrations/cloudflare/mod.js";
+import { connect, postgres } from "./holdfast/adapters/connectors/postgres/mod.js";
 
 export const db = connect([env.HYPERDRIVE, pooled(postgres(env.REPLICA_URL), { by: env.POOL, endpoint: "b" })], {
   store: durableObject(env.HOLDFAST, { bootstrap: workersKv(env.HOLDFAST_KV) }),
@@ -133,8 +133,11 @@ describe("holdfast/cloudflare with wrangler's generated types", () => {
     expect([code, stdout]).toEqual([0, ""]);
   });
 
-  const entry = readFileSync(join(ROOT, "adapters/cloudflare/mod.ts"), "utf8");
-  const [own] = blocksOf(entry.replaceAll(/^ *\* ?/gm, ""), "adapters/cloudflare/mod.ts");
+  const entry = readFileSync(join(ROOT, "adapters/integrations/cloudflare/mod.ts"), "utf8");
+  const [own] = blocksOf(
+    entry.replaceAll(/^ *\* ?/gm, ""),
+    "adapters/integrations/cloudflare/mod.ts",
+  );
   // The files of docs/workers.md import each other: test/package/docs/workers-page.test.ts checks them together.
   const pages = ["docs/sharing.md", "docs/http-api.md"];
   const told = pages.flatMap((page) => blocksIn(page).filter(isWorker));
@@ -145,9 +148,9 @@ describe("holdfast/cloudflare with wrangler's generated types", () => {
     "the Worker at %s type-checks",
     async (_, example) => {
       const program = example.text
-        .replace('"holdfast/cloudflare"', '"./holdfast/adapters/cloudflare/mod.js"')
-        .replace('"holdfast/hono"', '"./holdfast/adapters/http/mod.js"')
-        .replace('"holdfast/postgres"', '"./holdfast/adapters/postgres/mod.js"');
+        .replace('"holdfast/cloudflare"', '"./holdfast/adapters/integrations/cloudflare/mod.js"')
+        .replace('"holdfast/hono"', '"./holdfast/adapters/apps/http/mod.js"')
+        .replace('"holdfast/postgres"', '"./holdfast/adapters/connectors/postgres/mod.js"');
       writeFileSync(join(folder, "worker.ts"), program);
       const { code, stdout } = await run("tsc", ["-p", folder]);
       expect([code, stdout]).toEqual([0, ""]);

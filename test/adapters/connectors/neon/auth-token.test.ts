@@ -6,7 +6,7 @@ import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { neon, type NeonOptions } from "../../../../adapters/connectors/neon/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Double, startDouble } from "./double.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
 import { loginRefusal } from "../../../../adapters/connectors/neon/http-errors.ts";
-import { serverFailure } from "../../../../adapters/postgres/protocol/failure.ts";
+import { serverFailure } from "../../../../adapters/shared/postgres/protocol/failure.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
 import { createHoldfast } from "../../../../mod.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { sendOnce } from "../../../../adapters/connectors/http-shared/send-once.ts";
+import { sendOnce } from "../../../../adapters/shared/fetch/send-once.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 import { type Double, startDouble } from "./double.ts";

@@ -4,7 +4,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { once } from "node:events";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startDouble } from "./double.ts";

@@ -5,7 +5,7 @@
 import { format } from "@planetscale/database";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { interpolate } from "../../../../adapters/connectors/http-shared/interpolate.ts";
+import { interpolate } from "../../../../adapters/shared/fetch/interpolate.ts";
 import { Failure } from "../../../../src/model/failure.ts";
 import { analyse } from "../../../../src/statement/placeholders.ts";
 

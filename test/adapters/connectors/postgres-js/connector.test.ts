@@ -4,9 +4,9 @@ import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgresJs as published } from "../../../../adapters/connectors/postgres-js/mod.ts";
 import type { PostgresJsOptions } from "../../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
-import { WELCOME } from "../../postgres/messages.ts";
+import { WELCOME } from "../postgres/messages.ts";
 import {
   type Cluster,
   startCluster,

@@ -8,9 +8,9 @@ import {
   type EndpointOptions,
   type Holdfast,
 } from "../../../../mod.ts";
-import { hashToken, holdfastApp, type Scope } from "../../../../adapters/http/mod.ts";
+import { hashToken, holdfastApp, type Scope } from "../../../../adapters/apps/http/mod.ts";
 import type { RemoteOptions } from "../../../../adapters/connectors/remote/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Cluster } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 

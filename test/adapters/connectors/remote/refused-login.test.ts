@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { remote } from "../../../../adapters/connectors/remote/mod.ts";
-import { hashToken, holdfastApp, newToken } from "../../../../adapters/http/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { hashToken, holdfastApp, newToken } from "../../../../adapters/apps/http/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast } from "../../../../mod.ts";
 import {
   type Cluster,

@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { toRemoteFailure } from "../../../../adapters/connectors/remote/remote-errors.ts";
-import { problemOf } from "../../../../adapters/wire/problem-of.ts";
-import type { Problem } from "../../../../adapters/wire/problem.ts";
+import { problemOf } from "../../../../adapters/shared/api-format/problem-of.ts";
+import type { Problem } from "../../../../adapters/shared/api-format/problem.ts";
 import * as errors from "../../../../mod.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 

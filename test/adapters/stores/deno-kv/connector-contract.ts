@@ -6,7 +6,7 @@
 
 import process from "node:process";
 import { neon, type NeonOptions } from "../../../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Connection, Connector } from "../../../../src/ports/connector.ts";
 import { connectorContract, type ConnectorGround } from "../../contract/connector/mod.ts";
 import { obey } from "./obey.ts";

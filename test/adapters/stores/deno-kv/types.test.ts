@@ -66,7 +66,7 @@ test("the Deno program in the documentation passes deno check", async () => {
     const program = text
       .replace('"holdfast"', `"${root}mod.ts"`)
       .replace(/import .* from "holdfast\/deno";\n/, "")
-      .replace('"holdfast/postgres"', `"${root}adapters/postgres/mod.ts"`);
+      .replace('"holdfast/postgres"', `"${root}adapters/connectors/postgres/mod.ts"`);
     expect(await check(program)).toMatchObject({ code: 0 });
   }
 });

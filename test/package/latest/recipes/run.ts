@@ -8,7 +8,7 @@ import { delimiter, dirname, join } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
 import type { Browser } from "playwright-core";
-import { startChromium } from "../../../adapters/http/dashboard/browser/chromium.ts";
+import { startChromium } from "../../../adapters/apps/http/dashboard/browser/chromium.ts";
 import { type Cluster, startCluster, until } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 import { responseOf, shell } from "../../docs/shell.ts";

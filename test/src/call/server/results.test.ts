@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { remote } from "../../../../adapters/connectors/remote/mod.ts";
 import { scripted } from "../../../../adapters/connectors/scripted/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
 import { planetscaleGround } from "../../../adapters/connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../../adapters/connectors/planetscale/mysql.ts";

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { firstOf } from "../../../support/stage/hedge.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import {
   type Connector,
   createHoldfast,

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
-import { ground, valueOf } from "../../../adapters/pg/ground.ts";
+import { ground, valueOf } from "../../../adapters/integrations/pg/ground.ts";
 
 describe.skipIf(whyNoCluster() !== undefined)("a hedged read that writes", () => {
   const at = ground(`create table visit (id serial);

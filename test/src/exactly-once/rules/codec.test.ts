@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { webRuntime } from "../../../../adapters/runtimes/web.ts";
+import { webRuntime } from "../../../../adapters/shared/runtimes/web.ts";
 import { makersIn } from "../../../../src/exactly-once/kept-result.ts";
 import { decode, encode, Unkeepable } from "../../../../src/exactly-once/rules/codec.ts";
 

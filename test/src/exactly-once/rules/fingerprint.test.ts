@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { parseExactly } from "../../../../adapters/wire/exact-json.ts";
+import { parseExactly } from "../../../../adapters/shared/web/exact-json.ts";
 import { sql, type SqlFragment } from "../../../../src/statement/sql-tag.ts";
 import {
   fingerprintsV1,

@@ -4,7 +4,7 @@ import { type AddressInfo, connect as connectTcp, createServer } from "node:net"
 import { once } from "node:events";
 import { pipeline } from "node:stream";
 import { describe, expect, test } from "vitest";
-import { connect, postgres } from "../../../../adapters/postgres/mod.ts";
+import { connect, postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import {
   type Cluster,
   type ClusterNode,

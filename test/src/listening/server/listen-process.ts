@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import process from "node:process";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 
 const db = connect(process.argv[2] ?? "", { pool: { allowExitOnIdle: true } });
 const tenant = new AsyncLocalStorage<string>();

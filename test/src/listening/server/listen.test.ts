@@ -6,13 +6,13 @@ import { getEventListeners } from "node:events";
 import { fileURLToPath } from "node:url";
 import postgres4 from "postgres-4";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { pooled } from "../../../../adapters/cloudflare/pool/pooled.ts";
+import { pooled } from "../../../../adapters/integrations/cloudflare/pool/pooled.ts";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { connectorOver } from "../../../../adapters/connectors/postgres-js/connector.ts";
 import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
 import { remote } from "../../../../adapters/connectors/remote/mod.ts";
-import { connect, postgres } from "../../../../adapters/postgres/mod.ts";
+import { connect, postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import * as core from "../../../../src/entries/core.ts";
 import {
   type Cluster,

@@ -3,11 +3,11 @@ import { sql as drizzleSql } from "drizzle-orm";
 import { Kysely, sql as kyselySql } from "kysely";
 import { describe, expect, test, vi } from "vitest";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
-import { copyFrom, copyTo } from "../../../../adapters/copy/mod.ts";
-import { drizzle } from "../../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { copyFrom, copyTo } from "../../../../adapters/integrations/copy/mod.ts";
+import { drizzle } from "../../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { scripted } from "../../../../adapters/connectors/scripted/mod.ts";
 import {
   createHoldfastOn,
@@ -23,7 +23,7 @@ import {
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { virtualRuntime } from "../../../support/virtual.ts";
 import { startDouble } from "../../../adapters/connectors/neon/double.ts";
-import { ground } from "../../../adapters/pg/ground.ts";
+import { ground } from "../../../adapters/integrations/pg/ground.ts";
 
 const ONE = "select $1::int";
 const BEGIN = "on a: begin", COMMIT = "on a: commit", SELECT = `on a: ${ONE} -- [1]`;

@@ -1,7 +1,7 @@
 /** Under load the server sends the answers of a pipeline together. Each statement keeps its own transaction and outcome. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { COALESCING_PROBATION, LATE_MS } from "../../../../src/pool/pipelining/rules/coalescing.ts";
 import { whyNoCluster, whyNoPooler } from "../../../support/cluster/mod.ts";
 import { type Client, COUNTED_WRITE, READ, Server } from "./stage.ts";

@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Connection, RunOptions } from "../../../../src/ports/connector.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { Server } from "./stage.ts";

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { Framer } from "../../../../adapters/postgres/protocol/framer.ts";
+import { Framer } from "../../../../adapters/shared/postgres/protocol/framer.ts";
 import {
   type Pooler,
   startPooler,

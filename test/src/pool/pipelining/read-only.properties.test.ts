@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
-import { ResponseLimit } from "../../../../adapters/http/results/response-limit.ts";
+import { ResponseLimit } from "../../../../adapters/apps/http/results/response-limit.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Client, Server } from "./stage.ts";
 

@@ -1,8 +1,8 @@
 /** A `select` that writes through a view runs once, although reads are sent again. */
 
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Client, READ, Server } from "./stage.ts";

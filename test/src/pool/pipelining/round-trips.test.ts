@@ -4,10 +4,10 @@ import { sql as drizzleSql } from "drizzle-orm";
 import { integer, pgTable, text } from "drizzle-orm/pg-core";
 import { Kysely } from "kysely";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { drizzle } from "../../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { drizzle } from "../../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type BatchOptions, createHoldfast, type Holdfast } from "../../../../mod.ts";
 import {
   type Cluster,

@@ -5,7 +5,7 @@
 
 import pg from "pg";
 import { afterAll, beforeAll } from "vitest";
-import { postgres, type PostgresOptions } from "../../../../adapters/postgres/mod.ts";
+import { postgres, type PostgresOptions } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast, HoldfastOptions } from "../../../../mod.ts";
 import { createHoldfastOn } from "../../../../src/entries/create-holdfast.ts";
 import type { PoolStats } from "../../../../src/pool/pool-counts.ts";

@@ -1,7 +1,7 @@
 /** A program's own `run` gets the statements and their options, however it wraps a built-in connection. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type Connection, createHoldfast, type RunOptions } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 

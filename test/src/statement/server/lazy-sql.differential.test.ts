@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
 import postgres from "postgres";
 import { beforeAll, describe, expect, test } from "vitest";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type Holdfast, lazySql } from "../../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 

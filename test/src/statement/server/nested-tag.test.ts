@@ -2,8 +2,8 @@
 
 import { Readable } from "node:stream";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { copyFrom } from "../../../../adapters/copy/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { copyFrom } from "../../../../adapters/integrations/copy/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type Holdfast, sql, type Transaction } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 

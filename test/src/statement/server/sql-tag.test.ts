@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, sql, type SqlFragment } from "../../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { planetscaleGround } from "../../../adapters/connectors/planetscale/ground.ts";

@@ -1,7 +1,7 @@
 /** Prints the scenario's outcome for the URL in its argument. */
 
 import process from "node:process";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { runScenario } from "./transfer-scenario.ts";
 
 const db = connect(process.argv[2] ?? "");

@@ -1,6 +1,6 @@
 /** What every runtime has to do with streams and COPY. It needs the table `t` and the sequences `streamed` and `copied`. */
 
-import { copyFrom, copyTo } from "../../../../adapters/copy/mod.ts";
+import { copyFrom, copyTo } from "../../../../adapters/integrations/copy/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
 
 export const ROWS = 20_000;

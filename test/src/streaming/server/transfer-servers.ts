@@ -1,7 +1,7 @@
 /** The servers of the tests of streams and COPY, and what those ask of them. */
 
 import { afterAll, beforeAll, beforeEach } from "vitest";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../../mod.ts";
 import {
   type Cluster,

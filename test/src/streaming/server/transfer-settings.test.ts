@@ -3,8 +3,8 @@
 import { finished, pipeline } from "node:stream/promises";
 import copyStreams from "pg-copy-streams";
 import { beforeAll, describe, expect, test } from "vitest";
-import { copyFrom, type CopyTarget, copyTo } from "../../../../adapters/copy/mod.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { copyFrom, type CopyTarget, copyTo } from "../../../../adapters/integrations/copy/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { ORDINARY, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { collect, TransferServers, WAYS } from "./transfer-servers.ts";
 

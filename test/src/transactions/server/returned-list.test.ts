@@ -2,8 +2,8 @@
 
 import { sql as drizzleSql } from "drizzle-orm";
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { drizzle } from "../../../../adapters/drizzle/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { drizzle } from "../../../../adapters/integrations/drizzle/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type Holdfast, lazySql, sql as fragment, type Transaction } from "../../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 

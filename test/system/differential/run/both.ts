@@ -7,9 +7,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
-import { schemaChanged } from "../../../../adapters/postgres/connection/statements/descriptions.ts";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
+import { schemaChanged } from "../../../../adapters/connectors/postgres/connection/statements/descriptions.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";
 import { Ledger } from "../judge/ledger.ts";

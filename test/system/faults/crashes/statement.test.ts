@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { describe, expect, test } from "vitest";
-import { Pool } from "../../../../adapters/pg/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { oneServer } from "../one-server.ts";

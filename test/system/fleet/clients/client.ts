@@ -1,6 +1,6 @@
 /** The application's options, which are a read preference and a store, and its call. */
 
-import type { ClientOptions } from "../../../../adapters/postgres/mod.ts";
+import type { ClientOptions } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast, Store } from "../../../../mod.ts";
 import { callOnce, type Invocation, type Outcome } from "./invocation.ts";
 

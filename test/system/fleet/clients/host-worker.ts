@@ -6,8 +6,8 @@ import {
   type CoordinatorClass,
   type CoordinatorNamespace,
   durableObject,
-} from "../../../../adapters/cloudflare/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+} from "../../../../adapters/integrations/cloudflare/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { optionsOf } from "./client.ts";
 
 export interface WorkerLoader {

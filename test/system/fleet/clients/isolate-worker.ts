@@ -1,8 +1,12 @@
 /** An invocation in a Worker: a client at module scope, and one request. */
 
 import { env } from "cloudflare:workers";
-import { durableObject, type KvNamespace, workersKv } from "../../../../adapters/cloudflare/mod.ts";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import {
+  durableObject,
+  type KvNamespace,
+  workersKv,
+} from "../../../../adapters/integrations/cloudflare/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Store } from "../../../../mod.ts";
 import { callThrough, optionsOf } from "./client.ts";
 import type { Stores } from "./host-worker.ts";

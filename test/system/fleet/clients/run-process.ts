@@ -1,7 +1,7 @@
 /** The life of a process: one call, `close()`, and an exit that leaves no time for anything else. */
 
 import process from "node:process";
-import { connect } from "../../../../adapters/postgres/mod.ts";
+import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { Store } from "../../../../mod.ts";
 import { callThrough, optionsOf } from "./client.ts";
 import type { Invocation } from "./invocation.ts";

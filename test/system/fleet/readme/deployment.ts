@@ -1,6 +1,6 @@
 /** The README's Worker, unchanged and minified, in two regions. Its Durable Object is near both servers. */
 
-import { hashToken, newToken } from "../../../../adapters/http/mod.ts";
+import { hashToken, newToken } from "../../../../adapters/apps/http/mod.ts";
 import { blocksIn, isWorker } from "../../../package/docs/blocks.ts";
 import { type ClusterNode, startProxy, type TcpProxy } from "../../../support/cluster/mod.ts";
 import { bundle } from "../../workerd/bundle.ts";

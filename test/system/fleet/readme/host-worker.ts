@@ -1,7 +1,7 @@
 /** Passes each request to the isolate that it names, and starts that isolate if it is new. Without a name it is a fresh one. */
 
 import { env as bindings, WorkerEntrypoint } from "cloudflare:workers";
-import type { CoordinatorNamespace } from "../../../../adapters/cloudflare/mod.ts";
+import type { CoordinatorNamespace } from "../../../../adapters/integrations/cloudflare/mod.ts";
 import type { WorkerLoader } from "../clients/host-worker.ts";
 
 /** How a region reaches the servers and the Durable Object. */

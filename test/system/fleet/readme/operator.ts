@@ -1,6 +1,6 @@
 /** Uses the command and the dashboard. Each of their requests reaches a fresh isolate. */
 
-import { run } from "../../../adapters/command/process.ts";
+import { run } from "../../../adapters/apps/command/process.ts";
 import { ADMIN_TOKEN, type Deployment } from "./deployment.ts";
 
 export class Operator {
@@ -33,7 +33,9 @@ export class Operator {
   }
 
   async #saveDashboard(path: string): Promise<void> {
-    const { startChromium } = await import("../../../adapters/http/dashboard/browser/chromium.ts");
+    const { startChromium } = await import(
+      "../../../adapters/apps/http/dashboard/browser/chromium.ts"
+    );
     await using browser = await startChromium();
     const page = await browser.newPage();
     await page.goto(`${this.#api}#token=${ADMIN_TOKEN}`);

@@ -1,11 +1,11 @@
 /** What the stand-in assumes of a login over a WebSocket (`relay.ts`, `websocket/proxy-login.ts`). */
 
 import type { NeonTarget } from "../../../../adapters/connectors/neon/options.ts";
-import { readFields } from "../../../../adapters/postgres/protocol/error-fields.ts";
-import { Framer } from "../../../../adapters/postgres/protocol/framer.ts";
-import * as MESSAGE from "../../../../adapters/postgres/protocol/message-types.ts";
+import { readFields } from "../../../../adapters/shared/postgres/protocol/error-fields.ts";
+import { Framer } from "../../../../adapters/shared/postgres/protocol/framer.ts";
+import * as MESSAGE from "../../../../adapters/shared/postgres/protocol/message-types.ts";
 import { check, same } from "../../../adapters/contract/check.ts";
-import { frame, int, nul } from "../../../adapters/postgres/messages.ts";
+import { frame, int, nul } from "../../../adapters/connectors/postgres/messages.ts";
 import { assume, type Check, matches, WRONG_PASSWORD } from "./assumption.ts";
 
 const PROTOCOL_3 = 196_608;

@@ -5,7 +5,7 @@ import {
   planetscale,
   type PlanetscaleOptions,
 } from "../../../../adapters/connectors/planetscale/mod.ts";
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import type { HoldfastOptions } from "../../../../mod.ts";
 import type { Connector } from "../../../../src/ports/connector.ts";
 import type { ConnectorName, Settings, Task } from "../words.ts";

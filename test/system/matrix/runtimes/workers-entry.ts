@@ -11,7 +11,7 @@ import {
   type PoolClass,
   pooled,
   type PoolNamespace,
-} from "../../../../adapters/cloudflare/mod.ts";
+} from "../../../../adapters/integrations/cloudflare/mod.ts";
 import { createHoldfastOn, type Holdfast } from "../../../../mod.ts";
 import { keepContract } from "../contract.ts";
 import { wholePath } from "../path.ts";

@@ -2,7 +2,7 @@
  * holdfast with default options. Reads prefer replicas where the way names some, or none could be stale.
  */
 
-import { postgres } from "../../../../adapters/postgres/mod.ts";
+import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
 import type { Target } from "../ways.ts";
 import { type Connect, INSERT, SELECT } from "./application.ts";

@@ -6,7 +6,7 @@ import {
   ScriptedConnection,
   type ScriptedConnector,
 } from "../../../../adapters/connectors/scripted/mod.ts";
-import { type ClientOptions, connect } from "../../../../adapters/postgres/connect.ts";
+import { type ClientOptions, connect } from "../../../../adapters/connectors/postgres/connect.ts";
 import { Holdfast } from "../../../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../../../src/options/types.ts";
 import type { ConnectOptions, Connector, RunOptions } from "../../../../src/ports/connector.ts";

@@ -7,7 +7,7 @@ import {
   coordinatorClass,
   type CoordinatorObject,
   type ObjectStorage,
-} from "../../../../adapters/cloudflare/object-class.ts";
+} from "../../../../adapters/integrations/cloudflare/object-class.ts";
 import type { CoordinatorNamespace } from "../../../../adapters/stores/durable-object/mod.ts";
 import type { HoldfastOptions } from "../../../../src/options/types.ts";
 import { link } from "./link.ts";

@@ -1,6 +1,6 @@
 /** A day of the application of docs/workers.md, and its use of the free plans. */
 
-import { watchdog } from "../../../../adapters/cloudflare/for-client.ts";
+import { watchdog } from "../../../../adapters/integrations/cloudflare/for-client.ts";
 import { type Holdfast, sessionPerRequest } from "../../../../mod.ts";
 import { Deployment, REGIONS } from "./deployment.ts";
 import { type StoreName, STORES } from "./stores.ts";

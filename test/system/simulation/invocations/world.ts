@@ -4,8 +4,11 @@
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { webRuntime } from "../../../../adapters/runtimes/web.ts";
-import { durableObjectRuntime, workersRuntime } from "../../../../adapters/runtimes/workers.ts";
+import { webRuntime } from "../../../../adapters/shared/runtimes/web.ts";
+import {
+  durableObjectRuntime,
+  workersRuntime,
+} from "../../../../adapters/shared/runtimes/workers.ts";
 import type { Connection } from "../../../../src/ports/connector.ts";
 import type { Clock, Random, Timer } from "../../../../src/ports/runtime.ts";
 import { seeded, settled } from "../../../support/virtual.ts";

@@ -1,6 +1,6 @@
 /** A warm client, and new ones for one request each, as processes or as isolates of a Worker. */
 
-import { connect } from "../../../../adapters/postgres/connect.ts";
+import { connect } from "../../../../adapters/connectors/postgres/connect.ts";
 import { Holdfast } from "../../../../src/holdfast.ts";
 import type { HoldfastEvent } from "../../../../src/model/event.ts";
 import type { HoldfastOptions } from "../../../../src/options/types.ts";

@@ -8,7 +8,7 @@ import {
   scripted,
   type ScriptedConnector,
 } from "../../../../adapters/connectors/scripted/mod.ts";
-import { Lags } from "../../../../adapters/postgres/admin/replication-lag.ts";
+import { Lags } from "../../../../adapters/shared/postgres/admin/replication-lag.ts";
 import type {
   Connection,
   ConnectOptions,

@@ -1,6 +1,6 @@
-/** What the queries of `adapters/postgres/admin/` return to an ordinary role. */
+/** What the queries of `adapters/shared/postgres/admin/` return to an ordinary role. */
 
-import type { Lags } from "../../../../adapters/postgres/admin/replication-lag.ts";
+import type { Lags } from "../../../../adapters/shared/postgres/admin/replication-lag.ts";
 import type { ReplicationPosition } from "../../../../src/model/replication-position.ts";
 import type { RoleReport } from "../../../../src/model/role-report.ts";
 import type { Vitals } from "../../../../src/ports/connector.ts";

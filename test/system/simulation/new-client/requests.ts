@@ -1,6 +1,6 @@
 /** The application's requests, and what their callers see. */
 
-import { sessionPerRequest } from "../../../../adapters/requests/session-per-request.ts";
+import { sessionPerRequest } from "../../../../adapters/integrations/requests/session-per-request.ts";
 import type { Stats } from "../../../../src/client/stats-types.ts";
 import { HoldfastError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";

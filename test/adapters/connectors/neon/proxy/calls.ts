@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { Kysely, sql } from "kysely";
-import { drizzle } from "../../../../../adapters/drizzle/mod.ts";
-import { HoldfastDialect } from "../../../../../adapters/kysely/mod.ts";
-import { Pool } from "../../../../../adapters/pg/mod.ts";
+import { drizzle } from "../../../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../../../adapters/integrations/pg/mod.ts";
 import type { Holdfast } from "../../../../../mod.ts";
 
 type Calls = Readonly<Record<string, (db: Holdfast, given: Given) => Promise<unknown>>>;

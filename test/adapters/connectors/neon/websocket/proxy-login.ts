@@ -5,11 +5,11 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { Authentication } from "../../../../../adapters/postgres/protocol/authentication.ts";
-import * as MESSAGE from "../../../../../adapters/postgres/protocol/message-types.ts";
-import { readFields } from "../../../../../adapters/postgres/protocol/error-fields.ts";
-import { Framer } from "../../../../../adapters/postgres/protocol/framer.ts";
-import { MessageWriter } from "../../../../../adapters/postgres/protocol/frontend.ts";
+import { Authentication } from "../../../../../adapters/shared/postgres/protocol/authentication.ts";
+import * as MESSAGE from "../../../../../adapters/shared/postgres/protocol/message-types.ts";
+import { readFields } from "../../../../../adapters/shared/postgres/protocol/error-fields.ts";
+import { Framer } from "../../../../../adapters/shared/postgres/protocol/framer.ts";
+import { MessageWriter } from "../../../../../adapters/shared/postgres/protocol/frontend.ts";
 
 const CANCEL_REQUEST = 80_877_102;
 

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { connect, neon } from "../../../../../adapters/connectors/neon/mod.ts";
-import { Pool } from "../../../../../adapters/pg/mod.ts";
+import { Pool } from "../../../../../adapters/integrations/pg/mod.ts";
 import { RetryStrategy } from "../../../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../../../support/cluster/mod.ts";
 import { failing, LIMIT } from "../outcome.ts";

@@ -1,0 +1,41 @@
+/**
+ * Enforces the statement allowlist (`options.statements`) and the limits on parameters.
+ *
+ * @module
+ */
+
+import { isUnwritable } from "../../../shared/web/exact-json.ts";
+import type { StatementBody } from "../../../shared/api-format/statement.ts";
+import type { HttpApi } from "../http-api.ts";
+import { Refusal } from "../refusal.ts";
+import type { Caller } from "./scope.ts";
+
+/**
+ * Throws a `Refusal` if a statement is not allowed, has too many parameters, or has a JSON parameter with a number that
+ * this runtime cannot serialize without rounding.
+ */
+export function refuseUnlisted(
+  { options, limits }: HttpApi,
+  caller: Caller,
+  statements: readonly StatementBody[],
+): void {
+  const { statements: allowed } = options;
+  for (const { statement, params = [] } of statements) {
+    if (params.length > limits.maxParams) {
+      throw new Refusal("TOO_LARGE", `A statement may have at most ${limits.maxParams} parameters`);
+    }
+    if (params.some(isUnwritable)) {
+      const message =
+        "A parameter is a JSON document with a number that this runtime would round: " +
+        "send the document as text, or serve on Node 22 or later";
+      throw new Refusal("MALFORMED", message);
+    }
+    if (allowed === undefined) continue;
+    const isAllowed = typeof allowed === "function"
+      ? allowed(statement, caller)
+      : allowed.includes(statement);
+    if (!isAllowed) {
+      throw new Refusal("NOT_ALLOWED", "This statement is not on the list of allowed statements");
+    }
+  }
+}

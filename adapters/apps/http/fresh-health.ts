@@ -1,0 +1,19 @@
+/**
+ * Statistics whose health is recent, also for a new or idle client.
+ *
+ * @module
+ */
+
+import type { Context } from "hono";
+import type { Holdfast, Stats } from "../../../mod.ts";
+import { contextOf } from "./session-of.ts";
+
+/** Reads the store, runs the health checks that are overdue, and reads the statistics. */
+export async function freshStats(
+  db: Holdfast,
+  c: Context,
+  question: "statistics" | "stream" = "statistics",
+): Promise<Stats> {
+  await db.checkHealth(question, (work) => contextOf(c).ctx?.waitUntil(work));
+  return db.stats();
+}

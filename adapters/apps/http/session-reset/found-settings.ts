@@ -1,0 +1,62 @@
+/**
+ * The statements that read, check and restore the settings of a pooler's server session. A pooler applies the login's
+ * settings with SET, as PgBouncer does its `connect_query`, so RESET ALL alone would remove them.
+ *
+ * @module
+ */
+
+import type { Failure } from "../../../../src/model/failure.ts";
+
+/**
+ * Returns `found`: the names and values as JSON in hexadecimal. The identity comes last, because it may lack the right to
+ * set the others. PostgreSQL lists no custom setting, such as `app.tenant`.
+ */
+export const READ_SETTINGS: string = `select pg_catalog.encode(pg_catalog.convert_to(
+pg_catalog.json_object_agg(name, pg_catalog.current_setting(name) order by place, name)::pg_catalog.text, 'UTF8'), 'hex')
+from (select name, 0 as place from pg_catalog.pg_settings
+where source = 'session' and setting is distinct from reset_val and name !~ '^transaction_'
+union all values ('session_authorization', 1), ('role', 2)) as own`;
+
+/** Skips a setting that the login cannot set again, such as `temp_buffers` after its first use, but never the identity. */
+export function restoreSettings(found: string): string {
+  return `do $$ declare one record; begin
+for one in select * from pg_catalog.json_each_text(
+pg_catalog.convert_from(pg_catalog.decode('${found}', 'hex'), 'UTF8')::pg_catalog.json) loop
+begin perform pg_catalog.set_config(one.key, one.value, false);
+exception when insufficient_privilege or invalid_parameter_value then
+if one.key in ('session_authorization', 'role') then raise; end if;
+end; end loop; end $$`;
+}
+
+function ifChanged(found: string, action: string): string {
+  return `/* holdfast: checks the session */ begin if (${READ_SETTINGS}) <> '${found}' then ${action}; end if; end`;
+}
+
+/** The SQLSTATE of a failed check (our choice). */
+export const OTHER_SETTINGS_FOUND = "55HF1";
+
+/** Fails if the session has other settings. */
+export function checkSettings(found: string): string {
+  const message = "holdfast: this server session has other settings, and they are read again";
+  const raise = `raise '${message}' using errcode = '${OTHER_SETTINGS_FOUND}'`;
+  return `do $$ ${ifChanged(found, raise)} $$`;
+}
+
+/** No array of integers while `array_nulls` is off. */
+const NULL_ARRAY = "'{null}'";
+
+/**
+ * The same check in front of a script. The script could raise any SQLSTATE after it has committed settings of its own.
+ * So this check fails with a position in its own text, which RAISE cannot give.
+ */
+export function checkBeforeScript(found: string): string {
+  // No dollar quotes: the server gives an error in a function's body the position of an equal text that follows a `$`.
+  const body = ifChanged(found, "set local array_nulls = off").replaceAll("'", "''");
+  return `begin; set local array_nulls = on; do '${body}'; ` +
+    `declare holdfast_check cursor for select ${NULL_ARRAY}::pg_catalog.int4[]; commit; `;
+}
+
+/** Whether the failure is that of `check`, a text of {@link checkBeforeScript}. */
+export function isFailureOf(check: string, failure: Failure | undefined): boolean {
+  return failure?.code === "22P02" && failure.report?.position === check.indexOf(NULL_ARRAY) + 1;
+}

@@ -1,0 +1,57 @@
+/**
+ * Sends a caller's steps together with those of the reset.
+ *
+ * @module
+ */
+
+import type { Failure } from "../../../../src/model/failure.ts";
+import type { Answer } from "../../../../src/model/result.ts";
+import { type RunRequest, send } from "../../../../src/pool/send.ts";
+import type {
+  Connection,
+  RunOptions,
+  Step,
+  StepsOutcome,
+} from "../../../../src/ports/connector.ts";
+
+/** Unnamed, because a caller could replace a named prepared statement. */
+const UNNAMED: RunOptions = {
+  prepare: true,
+  mayStay: false,
+  raw: true,
+  protocol: "unnamed",
+  safety: "read",
+};
+export const own = (text: string): Step => ({ text, params: [], options: UNNAMED });
+export const BEGIN: Step = own("begin");
+export const COMMIT: Step = { ...own("commit"), options: { ...UNNAMED, safety: "write" } };
+
+export const QUERY: RegExp = /^\s*(?:select|with|insert|update|delete|merge)\b/i;
+
+/** Several statements in one request, between which a pooler keeps the session. */
+export function ownScript(text: string): Step {
+  return { text, params: [], options: { prepare: false, raw: true } };
+}
+
+/** Runs the steps up to the first failure, together where the connector can. Never rejects. */
+export async function runAll(
+  connection: Connection,
+  steps: readonly Step[],
+): Promise<StepsOutcome> {
+  // A script gets its session's settings only if it goes alone.
+  const mayShare = steps.length > 1 &&
+    steps.every(({ options }) => options.prepare || !options.settings);
+  const together: RunRequest = { kind: "transaction", steps };
+  const answers: Answer[] = [];
+  try {
+    if (mayShare && connection.runSteps) await send(connection, together);
+    else {
+      for (const step of steps) {
+        answers.push(await send(connection, { kind: "statement", steps: [step] }));
+      }
+    }
+    return together.outcome ?? { answers };
+  } catch (failure) {
+    return together.outcome ?? { answers, failure: failure as Failure };
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * The session state that the server reports: run-time parameters and the cancel key.
+ *
+ * @module
+ */
+
+import type { Role } from "../../../../src/model/endpoint.ts";
+import type { Connection } from "../../../../src/ports/connector.ts";
+import { TRACKED } from "../../../shared/postgres/admin/local-settings.ts";
+import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
+import type { OutputSettings } from "../../../shared/postgres/types/date-styles.ts";
+
+/** The usual `TimeZone` names for UTC. */
+const UTC = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/;
+
+/**
+ * PgBouncer does not identify itself, so it is recognised by the order of its ParameterStatus messages: first the
+ * server's parameters, then those it tracks (`varcache.c`; the first two were swapped in 1.20).
+ */
+const PGBOUNCER_WELCOME =
+  / server_version .*(?:client_encoding DateStyle|DateStyle client_encoding) TimeZone standard_conforming_strings application_name $/;
+const MAX_WELCOME_LENGTH = 1_024;
+
+/** The reported session state of one connection. */
+export class SessionStatus implements OutputSettings {
+  key: BackendKey | undefined;
+  /** Whether the connection leads through a pooler, so that the next statement may run in another session. */
+  isPooled: boolean;
+  isPgBouncer = false;
+  sentToProxy: Connection["sentToProxy"];
+  /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */
+  reportedRole: Role | undefined;
+  /**
+   * Whether the session has no user, because the backend was not started by a login. Whatever accepts the connections, such
+   * as PGlite's socket server, then mixes the messages of all clients in this one session.
+   */
+  isSingleUser = false;
+  /**
+   * What becomes of the statements before one Sync, by the login's test (`login-queries.ts`). `whole`: they reach one
+   * server as one transaction. `split`: a proxy routes each by itself. Statements that are sent with the login assume
+   * `whole`, and are discarded otherwise.
+   */
+  pipelining: "whole" | "split" | "unknown" = "whole";
+  /** Whether the session's time zone is UTC. */
+  isUtc = false;
+  /** The `DateStyle` that the server reported last is ISO. */
+  isIso = false;
+  /** `DateStyle` or `TimeZone` may have been set since the last Sync. The server reports them only at the next Sync. */
+  isOutputChanging = false;
+  extraFloatDigits = 1;
+  /** The `TRACKED` settings, by their names in lower case. */
+  readonly parameters: Map<string, string> = new Map();
+
+  constructor(isHyperdrive: boolean) {
+    this.isPooled = isHyperdrive;
+    this.sentToProxy = isHyperdrive ? "nothing" : undefined;
+  }
+
+  /** Whether each statement waits for the result of the one before it, and none is prepared, as with `pg`. */
+  get isSequential(): boolean {
+    return this.pipelining !== "whole";
+  }
+
+  /** The server's role. Unknown behind a pooler, whose report may be stale or from another server. */
+  get role(): Role | undefined {
+    return this.isPooled || this.isSequential ? undefined : this.reportedRole;
+  }
+
+  /** `default_transaction_read_only`, which PostgreSQL reports from 14 on. */
+  get onlyReads(): boolean {
+    return !this.isPooled && this.#onlyReads;
+  }
+
+  /**
+   * Whether results may use the binary format. This needs a direct connection to real PostgreSQL, which a known role
+   * proves: a pooler may prepare a statement again, with other columns. It also needs the ISO `DateStyle`: in other
+   * styles the driver rejects ambiguous dates, so text and binary results would differ.
+   */
+  get allowsBinary(): boolean {
+    return this.isIso && this.role !== undefined;
+  }
+
+  get dateStyle(): string | undefined {
+    return this.isOutputChanging ? undefined : this.parameters.get("datestyle");
+  }
+
+  get timeZone(): string | undefined {
+    return this.isOutputChanging ? "" : this.parameters.get("timezone");
+  }
+
+  get isUtf8(): boolean {
+    return this.parameters.get("server_encoding") === "UTF8";
+  }
+
+  #onlyReads = false;
+  /** The names of the parameters received before BackendKeyData, for recognising PgBouncer. */
+  #welcome = " ";
+
+  /** Records a ParameterStatus message. */
+  set(name = "", value = ""): void {
+    if (this.key === undefined && this.#welcome.length < MAX_WELCOME_LENGTH) {
+      this.#welcome += `${name.slice(0, MAX_WELCOME_LENGTH)} `;
+      if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
+    }
+    if (name === "session_authorization" && value === "") this.isSingleUser = true;
+    if (name === "in_hot_standby") this.reportedRole = value === "on" ? "replica" : "primary";
+    if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
+    if (name === "DateStyle") this.isIso = value.startsWith("ISO");
+    if (name === "TimeZone") this.isUtc = UTC.test(value);
+    if (TRACKED.test(name)) this.parameters.set(name.toLowerCase(), value);
+  }
+}

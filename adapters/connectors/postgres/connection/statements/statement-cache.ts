@@ -1,0 +1,152 @@
+/**
+ * A connection's statement cache. A statement is described on its first run, and prepared once it repeats.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { MAX_CACHED_WEIGHT, TextCache, weightOf } from "../../../../../src/model/text-cache.ts";
+import { fits, isCurrent } from "./descriptions.ts";
+import type { Statement } from "./plan.ts";
+import {
+  MAX_DESCRIBED_WEIGHT,
+  MAX_PER_TEXT,
+  MAX_POOLED,
+  MAX_POOLED_WEIGHT,
+  RUNS_TO_DISPLACE,
+} from "../limits.ts";
+import { fillRandom } from "../../../../shared/runtimes/prerender.ts";
+
+/** The number of added statements from which `hasMany` is true (our choice). */
+const MANY = 100;
+
+const NONE: readonly Statement[] = [];
+
+/**
+ * A random prefix for a connection's statement names. Behind a pooler, a plain counter could collide with the
+ * statements of other clients.
+ */
+export function newStatementPrefix(): string {
+  const bytes = Buffer.alloc(9);
+  fillRandom(bytes);
+  return `hf${bytes.toString("base64url")}`;
+}
+
+/** The statements of one connection, by key. */
+export class StatementCache {
+  /** The names of statements for which a Close is still to be sent. */
+  closing: string[] = [];
+  /** The prefix of statement names. Created lazily, because most request-scoped connections prepare nothing. */
+  #prefix: string | undefined;
+  #names = 0;
+  #added = 0;
+  readonly #described = new TextCache<readonly Statement[]>(MAX_DESCRIBED_WEIGHT);
+  /** The statements whose Parse has succeeded. An empty list means that the text's first Parse is in flight. */
+  readonly #prepared = new Map<string, readonly Statement[]>();
+  /** All named statements, oldest first. Their weight estimates the memory that they use on the server. */
+  readonly #named = new Set<Statement>();
+  #weight = 0;
+
+  get preparedCount(): number {
+    return this.#named.size;
+  }
+
+  /** Whether the cache has seen so many statements that it may evict one before its second run. */
+  get hasMany(): boolean {
+    return this.#added >= MANY;
+  }
+
+  find(key: string, params: readonly unknown[], now: number): Statement | undefined {
+    const found = fitting(this.#prepared.get(key), params) ??
+      fitting(this.#described.get(key), params);
+    if (found === undefined || !isCurrent(found.description, now)) return undefined;
+    found.uses++;
+    return found;
+  }
+
+  /** Adds a statement, replacing any with the same key and type hints. */
+  add(statement: Statement): void {
+    const { key } = statement;
+    this.#added++;
+    this.#described.set(key, replaced(this.#described.get(key), statement));
+    const before = this.#prepared.get(key) ?? NONE;
+    if (before.length === 0 && statement.name === "") return;
+    const kept = replaced(before, statement);
+    for (const old of before) if (!kept.includes(old)) this.close(old);
+    if (statement.name !== "") this.#prepared.set(key, kept);
+  }
+
+  /** Closes expired statements, and returns whether to prepare this one: there is room, or it runs often. */
+  admits(statement: Statement, isPooled: boolean, now: number): boolean {
+    if (this.#prepared.get(statement.key)?.length === 0) return false;
+    for (const oldest of this.#named) {
+      if (isCurrent(oldest.description, now)) break;
+      this.close(oldest);
+    }
+    return this.#hasRoom(statement, isPooled) || statement.uses >= RUNS_TO_DISPLACE;
+  }
+
+  /** Assigns the statement a name. Makes room by evicting the oldest statements without recent use (CLOCK). */
+  prepare(statement: Statement, isPooled: boolean): void {
+    for (const oldest of this.#named) {
+      if (this.#hasRoom(statement, isPooled)) break;
+      if (oldest.uses === 0) this.close(oldest);
+      else if (this.#named.delete(oldest)) this.#named.add(oldest);
+      oldest.uses = 0;
+    }
+    statement.name = this.newName();
+    this.#named.add(statement);
+    if (!this.#prepared.has(statement.key)) this.#prepared.set(statement.key, NONE);
+    this.#weight += weightOf(statement.key);
+  }
+
+  newName(): string {
+    // `join` gives a flat string. Every Bind reads the name by character, which is slower in the rope that `+` creates.
+    return [this.#prefix ??= newStatementPrefix(), (++this.#names).toString(36)].join("");
+  }
+
+  /** Marks the statement as not prepared, and queues its Close. */
+  close(statement: Statement): void {
+    if (!this.#named.delete(statement)) return;
+    const { key, name } = statement;
+    const others = this.#prepared.get(key)?.filter((one) => one !== statement) ?? NONE;
+    if (others.length === 0) this.#prepared.delete(key);
+    else this.#prepared.set(key, others);
+    this.#weight -= weightOf(key);
+    this.closing.push(name);
+    statement.name = "";
+  }
+
+  delete(key: string): void {
+    for (const statement of this.#prepared.get(key) ?? NONE) this.close(statement);
+    this.#described.delete(key);
+  }
+
+  closeAll(): void {
+    for (const statement of this.#named) this.close(statement);
+  }
+
+  clear(): void {
+    this.closeAll();
+    this.#described.clear();
+  }
+
+  #hasRoom({ key }: Statement, isPooled: boolean): boolean {
+    const weight = this.#weight + weightOf(key);
+    if (!isPooled) return weight <= MAX_CACHED_WEIGHT;
+    return this.#named.size < MAX_POOLED && weight <= MAX_POOLED_WEIGHT;
+  }
+}
+
+function fitting(all = NONE, params: readonly unknown[]): Statement | undefined {
+  for (const one of all) if (fits(one.description, params)) return one;
+  return undefined;
+}
+
+/** The list with `statement` first, replacing any entry with the same type hints. */
+function replaced(all = NONE, statement: Statement): readonly Statement[] {
+  if (all.length === 0) return [statement];
+  const { hints } = statement.description;
+  const others = all.filter(({ description }) => description.hints.some((h, i) => h !== hints[i]));
+  return [statement, ...others].slice(0, MAX_PER_TEXT);
+}

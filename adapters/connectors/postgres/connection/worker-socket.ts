@@ -1,0 +1,227 @@
+/**
+ * The part of Node's `Socket` that the driver uses, on `cloudflare:sockets`. workerd's `node:net` is JavaScript over
+ * the same sockets, which each isolate would have to load and compile, with Node's streams.
+ *
+ * In a Durable Object, a read that began outside a critical section (`blockConcurrencyWhile`, `storage.transaction`) does
+ * not resolve until the section has ended, and cannot be withdrawn. So the read of an answer begins with the write that
+ * asks for it, and an idle socket is watched through a copy of its stream (workerd 1.20261102.1).
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { formatHostPort } from "../../../shared/postgres/config/primary-conninfo.ts";
+
+interface NativeSocket {
+  readonly readable: ReadableStream<Uint8Array>;
+  readonly writable: WritableStream<Uint8Array>;
+  readonly opened: Promise<unknown>;
+  readonly closed: Promise<void>;
+  startTls(): NativeSocket;
+  close(): Promise<void>;
+}
+
+/** The module `cloudflare:sockets`. */
+export interface NativeSockets {
+  readonly connect: (
+    address: string,
+    options: { secureTransport: "starttls"; allowHalfOpen: boolean },
+  ) => NativeSocket;
+}
+
+interface Streams {
+  readonly native: NativeSocket;
+  readable: ReadableStream<Uint8Array>;
+  reader: ReadableStreamBYOBReader;
+  readonly writer: WritableStreamDefaultWriter<Uint8Array>;
+}
+
+/** The watch for what the server sends unasked: a notification, or the end of the session. */
+interface Watch {
+  readonly since: number;
+  copy?: ReadableStreamBYOBReader;
+}
+
+type Listener = (value: unknown) => void;
+
+/** Each read needs a new buffer. It has room for the login and a few rows, until a read fills it (our choice). */
+export const WORKER_READ_BYTES = { first: 4_096, later: 65_536 };
+
+/**
+ * Yields to workerd's event loop, by reading a body in memory. A timer would take a millisecond, and in older builds one
+ * that is held up by a critical section holds up the section's own timers.
+ */
+function nextTurn(): Promise<unknown> {
+  return new Response("-").text();
+}
+
+/** Emits `connect`, `secureConnect`, `data`, `end`, `error` and `close`, never from within a call of its methods. */
+export class WorkerSocket {
+  destroyed = false;
+  encrypted = false;
+  /** Whether no answer is expected. */
+  isIdle: (() => boolean) | undefined;
+  /** Whether nothing has been sent since the socket was idle, although `write` was called. */
+  isHoldingBack = false;
+  readonly #listeners: Record<string, readonly Listener[]> = {};
+  #streams: Streams;
+  #readBytes = WORKER_READ_BYTES.first;
+  #isReading = false;
+  #isPaused = false;
+  #watch: Watch | undefined;
+  /** The write in progress, and those that wait for it. */
+  readonly #writes: { readonly bytes: Uint8Array; readonly done: (() => void) | undefined }[] = [];
+
+  constructor(connect: NativeSockets["connect"], host: string, port: number) {
+    const address = formatHostPort({ host, port: String(port) });
+    const native = connect(address, { secureTransport: "starttls", allowHalfOpen: true });
+    this.#streams = this.#open(native, "connect");
+  }
+
+  on(event: string, listener: Listener): this {
+    this.#listeners[event] = [...this.#listeners[event] ?? [], listener];
+    return this;
+  }
+
+  off(event: string, listener: Listener): void {
+    this.#listeners[event] = this.#listeners[event]?.filter((one) => one !== listener) ?? [];
+  }
+
+  /** Call this in a `data` event, when no read is pending. workerd verifies the certificate and the host name. */
+  startTls(): void {
+    const { native, reader, writer } = this.#streams;
+    reader.releaseLock();
+    writer.releaseLock();
+    this.#streams = this.#open(native.startTls(), "secureConnect");
+    this.encrypted = true;
+  }
+
+  /** Calls `done` when the bytes are sent or dropped. Until then they must not change. */
+  write(bytes: Uint8Array, done?: () => void): void {
+    if (this.#watch !== undefined) {
+      // A critical section may have kept the watch from reporting the end of the session.
+      this.isHoldingBack = this.#writes.length === 0 && performance.now() > this.#watch.since;
+      void this.#read();
+    }
+    if (this.#writes.push({ bytes, done }) === 1) void this.#send();
+  }
+
+  end(last: Uint8Array): void {
+    this.write(last, () => void this.#streams.writer.close().catch((error) => this.destroy(error)));
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    void this.#read();
+  }
+
+  /** There is no process to keep alive. */
+  ref(): void {}
+  unref(): void {}
+
+  /** Drops the writes that have not begun. */
+  destroy(error?: unknown): void {
+    if (this.destroyed) return;
+    this.destroyed = true;
+    const closed = (reason: unknown): void => {
+      if (reason !== undefined) this.#emit("error", reason);
+      this.#emit("close");
+    };
+    // In another request than the socket's, `close` throws.
+    this.#close().then(() => closed(error), closed);
+  }
+
+  async #close(): Promise<void> {
+    const { native, readable, reader } = this.#streams;
+    this.#stopWatching();
+    // A branch of the stream would keep the connection open.
+    if (readable !== native.readable) reader.cancel().catch(() => {});
+    await native.close();
+  }
+
+  #emit(event: string, value?: unknown): void {
+    for (const listener of this.#listeners[event] ?? []) listener(value);
+  }
+
+  #open(native: NativeSocket, event: string): Streams {
+    const fail = (error: unknown): void => this.destroy(error);
+    native.opened.then(() => {
+      if (!this.destroyed) this.#emit(event);
+      return this.#read();
+    }, fail);
+    native.closed.catch(fail);
+    const reader = native.readable.getReader({ mode: "byob" });
+    return { native, readable: native.readable, reader, writer: native.writable.getWriter() };
+  }
+
+  async #read(): Promise<void> {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    const streams = this.#streams;
+    try {
+      this.#stopWatching();
+      while (!this.#isPaused && !this.destroyed && streams === this.#streams) {
+        const { done, value } = await streams.reader.read(new Uint8Array(this.#readBytes));
+        if (this.destroyed) return;
+        if (done) {
+          this.#emit("end");
+          return this.destroy();
+        }
+        const { buffer, byteOffset, length } = value;
+        if (length === this.#readBytes) this.#readBytes = WORKER_READ_BYTES.later;
+        if (length > 0) this.#emit("data", Buffer.from(buffer, byteOffset, length));
+        if (!this.destroyed && this.isIdle?.() === true) return this.#startWatching();
+      }
+    } catch (error) {
+      this.destroy(error);
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  #startWatching(): void {
+    const watch: Watch = { since: performance.now() };
+    const read = (): void => {
+      if (this.#watch === watch) void this.#read();
+    };
+    this.#watch = watch;
+    this.#untilReadable(watch).then(read, read);
+  }
+
+  async #untilReadable(watch: Watch): Promise<void> {
+    // A statement that follows at once needs no copy.
+    await nextTurn();
+    if (this.#watch !== watch) return;
+    const streams = this.#streams;
+    streams.reader.releaseLock();
+    const [readable, copy] = streams.readable.tee();
+    streams.readable = readable;
+    streams.reader = readable.getReader({ mode: "byob" });
+    watch.copy = copy.getReader({ mode: "byob" });
+    await watch.copy.read(new Uint8Array(WORKER_READ_BYTES.first));
+  }
+
+  #stopWatching(): void {
+    this.#watch?.copy?.cancel().catch(() => {});
+    this.#watch = undefined;
+  }
+
+  async #send(): Promise<void> {
+    // Lets the read deliver what has already arrived. If it takes longer, the statement is sent, and counts as sent.
+    if (this.isHoldingBack) await nextTurn().then(nextTurn);
+    this.isHoldingBack = false;
+    for (let write = this.#writes[0]; write !== undefined; write = this.#writes[0]) {
+      try {
+        await (this.destroyed || this.#streams.writer.write(write.bytes));
+      } catch (error) {
+        this.destroy(error);
+      }
+      write.done?.();
+      this.#writes.shift();
+    }
+  }
+}

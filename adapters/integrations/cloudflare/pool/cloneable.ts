@@ -1,0 +1,63 @@
+/**
+ * Prepares statement parameters for RPC to the Durable Object that holds the connection pool. Values that contain
+ * functions, such as a `toJSON` property, are refused: RPC turns functions into stubs, so `JSON.stringify` would give a
+ * different result in the Durable Object than in the Worker.
+ *
+ * @module
+ */
+
+import { nonValueOf } from "../../../../src/model/values/parameter-rule.ts";
+import { ExactNumber } from "../../../shared/web/exact-json.ts";
+
+/** Values nested deeper than this are refused, which also stops the recursion on circular values. */
+const MAX_DEPTH = 100;
+
+/**
+ * Returns false if the value contains something that is no data, or is nested too deeply. A fragment would lose its mark
+ * on the way. The runtime rejects other uncloneable values, and the object's connector checks the rest.
+ */
+export function isCloneable(value: unknown): boolean {
+  return hasNoFunction(value, 0, new Set());
+}
+
+/** The recursion of `isCloneable`. `checked` holds the objects already accepted, so that each is visited only once. */
+function hasNoFunction(value: unknown, depth: number, checked: Set<object>): boolean {
+  if (nonValueOf(value) !== undefined) return false;
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return true;
+  if (checked.has(value)) return true;
+  if (depth > MAX_DEPTH) return false;
+  const children: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  const hasPassed = children.every((one) => hasNoFunction(one, depth + 1, checked));
+  if (hasPassed) checked.add(value);
+  return hasPassed;
+}
+
+/**
+ * Converts a value that passed `isCloneable` for RPC. Objects without a prototype are copied because the runtime
+ * rejects them. A `Uint8Array` over part of a buffer is copied because the runtime would send the whole buffer.
+ */
+export function toCloneable(value: unknown): unknown {
+  if (value instanceof ExactNumber) return value.text;
+  return copyOnce(value, new Map());
+}
+
+function copyOnce(value: unknown, copies: Map<object, unknown>): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (value instanceof Uint8Array) {
+    return value.byteLength < value.buffer.byteLength ? new Uint8Array(value) : value;
+  }
+  if (copies.has(value)) return copies.get(value);
+  const copy = copyOf(value, copies);
+  copies.set(value, copy);
+  return copy;
+}
+
+function copyOf(value: object, copies: Map<object, unknown>): unknown {
+  if (Array.isArray(value)) return value.map((one) => copyOnce(one, copies));
+  const prototype: unknown = Object.getPrototypeOf(value);
+  // A class instance is left unchanged: the runtime clones or rejects it.
+  if (prototype !== null && prototype !== Object.prototype) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => [name, copyOnce(one, copies)]),
+  );
+}

@@ -1,0 +1,25 @@
+/**
+ * The objects on which a COPY can run.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../../src/errors.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
+import type { ReservedConnection } from "../../../src/reserved.ts";
+import type { Session } from "../../../src/session.ts";
+import type { TransferHost } from "../../../src/streaming/host.ts";
+import type { Transaction } from "../../../src/transaction.ts";
+
+/** Where a COPY runs: a session, a transaction, a reserved connection, or a client (in its current session). */
+export type CopyTarget = Holdfast | Session | Transaction | ReservedConnection;
+
+/** Returns the target's internal handle for running a COPY. Throws a `UsageError` if the target is invalid. */
+export function hostOf(target: CopyTarget): TransferHost {
+  const host = (target as Partial<CopyTarget> | undefined)?.transferHost;
+  if (host !== undefined) return host;
+  throw new UsageError(
+    "The first argument of a COPY is a client, a session, a transaction or a reserved connection. With a " +
+      'client of "holdfast/pg", use pg-copy-streams',
+  );
+}

@@ -1,0 +1,450 @@
+/**
+ * Chooses the way of each statement of a `pg` client. A single read or write is an ordinary call, as of `db.query`: on
+ * the client's own connection (`own-connection.ts`), or, if it is known to be a plain read, on any. Transactions and
+ * session state need that connection reserved. Settings do not if they can be carried (`settings/`).
+ *
+ * @module
+ */
+
+import type {
+  NativeOptions,
+  NativeSession,
+  Reservation,
+} from "../../../src/entries/native-session.ts";
+import { isHoldfastError } from "../../../src/errors.ts";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { RawRow, Result } from "../../../src/model/result.ts";
+import type { Connection, TransactionState } from "../../../src/ports/connector.ts";
+import { hasEffects } from "../../../src/statement/session/code.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import {
+  ClientCancel,
+  LOCKS_ENDED,
+  type ReleaseAction,
+  type SessionListener,
+  SessionLoss,
+} from "./session-loss.ts";
+import type { ClientGroup } from "./client-group.ts";
+import { type BoundStatement, nextTick, type RunResult } from "./messages.ts";
+import { type HoldingClient, OwnConnection } from "./own-connection.ts";
+import { checkPrisma } from "./prisma-sessions.ts";
+import { ReservedStatements, type Statement } from "./reserved-statements.ts";
+import {
+  CarriedSettings,
+  type Evaluate,
+  isAboutSetting,
+  isRejection,
+  type SettingCommand,
+  withCallers,
+} from "./settings/carried-settings.ts";
+import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
+import { isTimeout, isUsageError, LOST, toPgError } from "./to-pg-error.ts";
+import { withinLimits } from "./waiting/caller.ts";
+
+type Settle = (outcome: RunResult | undefined, error?: Error) => void;
+
+/** Runs the statements of one `pg` client. */
+export class ClientSession implements HoldingClient {
+  readonly own: OwnConnection;
+  readonly #group: ClientGroup;
+  readonly #listener: SessionListener;
+  readonly #carried = new CarriedSettings();
+  readonly #reserved: ReservedStatements;
+  #cancel: ClientCancel;
+  /** The holdfast session that issued the latest statement. */
+  #caller: NativeSession;
+  /** The session whose signal and timeout apply to that statement. */
+  #limiting: NativeSession;
+  /** The failures of all attempts of the current statement, unredacted. */
+  #failures: Failure[] = [];
+  /** Whether `requireTenant` accepted the caller that began the open transaction. */
+  #beganWithTenant = false;
+  #running: Statement | undefined;
+  #settle: Settle | undefined;
+  /** Whether the client is in its pool. `undefined`: it is in no `Pool`, and its release is never reported. */
+  #isReleased: boolean | undefined;
+  /** Set when the client's server session was lost or could not be opened. */
+  #loss: SessionLoss | undefined;
+  /** Whether state may have been lost before the current statement. */
+  #followsLoss = false;
+  /** The errors of the losses that the application has caused itself, by its last timeout or abort. */
+  #causedByCancel: readonly (Error | undefined)[] = [];
+
+  constructor(group: ClientGroup, listener: SessionListener) {
+    this.#group = group;
+    this.#listener = listener;
+    this.#caller = this.#limiting = group.session;
+    this.#cancel = new ClientCancel(group.session.signal);
+    this.own = new OwnConnection(group, this, listener, this.#carried);
+    this.#reserved = new ReservedStatements(group, this.own, this.#optionsOf.bind(this));
+  }
+
+  get transactionState(): TransactionState {
+    return this.own.reservation?.transactionState ?? "idle";
+  }
+
+  get signal(): AbortSignal {
+    return this.#cancel.signal;
+  }
+
+  get isOver(): boolean {
+    return this.#loss?.isFinal === true;
+  }
+
+  /** As `start`, for the several statements of a cursor or a COPY. */
+  run(bound: BoundStatement): Promise<RunResult> {
+    return new Promise((resolve, reject) =>
+      this.start(bound, (outcome, error) => outcome ? resolve(outcome) : reject(error))
+    );
+  }
+
+  /** Runs a statement in the current session. A failure has the error that `pg` would throw. */
+  start(bound: BoundStatement, settle: Settle): void {
+    this.#settle = settle;
+    const rollback = this.#loss?.emulateRollback(bound.text);
+    if (rollback !== undefined) return nextTick(settle, [rollback]);
+    const group = this.#group, caller = this.#caller = group.caller();
+    const plan = group.session.planOf(bound.text), needs = needsOf(plan);
+    const refusal = this.#tenantRefusal(plan) ?? checkPrisma(group, caller, bound.text);
+    if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal));
+    // The caller's limits must not fail a `commit` or a `rollback`.
+    this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
+    if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
+    if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
+    this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
+    const statement = this.#running = { plan, bound, needs };
+    // A setting that is sent with each statement would hide the value that a function has set.
+    const isDeferred = group.keepsConnections && !this.#sendsSettings ||
+      this.#reserved.hasChangedSchema;
+    (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
+      .then(this.#onResult, this.#onError);
+  }
+
+  get #sendsSettings(): boolean {
+    const { own } = this;
+    return this.#carried.current !== undefined && !own.applied.isOnSession &&
+      own.lending !== "lent";
+  }
+
+  /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
+  #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
+    const { own } = this, { catalog } = this.#group;
+    const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> =>
+      this.#send(this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) });
+    if (own.reservation || needs.connection || needs.readsSequence) return send();
+    if (this.#staysOnPrimary && !this.#sendsSettings) return send();
+    const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
+    if (!asks && own.state.unchecked.size === 0) return send(known);
+    const asked = own.check(false).then(() => asks ? catalog.lookUp(needs.names) : known);
+    return withinLimits(this.#group, this.#limiting, asked).then(send);
+  }
+
+  get #staysOnPrimary(): boolean {
+    const { stays, lease, endpoint } = this.own;
+    return stays && lease !== undefined && endpoint?.member.role !== "replica" &&
+      (this.#isReleased !== undefined || this.#listener.wantsNotices());
+  }
+
+  /**
+   * Applies `requireTenant`. A transaction has the tenant that began it (`reserved-statements.ts`). BEGIN, COMMIT and
+   * ROLLBACK pass, because they touch no row, and Drizzle 0.45 never releases a client whose `begin` has failed.
+   */
+  #tenantRefusal({ control, classification, text }: Plan): Error | undefined {
+    const refusal = this.#caller.tenantRefusal();
+    if (!this.own.state.isInTransaction) this.#beganWithTenant = refusal === undefined;
+    else if (this.#beganWithTenant && !this.#reserved.wasReleased) return undefined;
+    if (refusal === undefined) return undefined;
+    const isBoundary = control?.movesBoundary === true && classification.statements === 1;
+    return isBoundary && !/\bprepare/i.test(text) ? undefined : refusal;
+  }
+
+  /** Called when the client is checked out of the pool. */
+  acquire(): void {
+    this.#isReleased = false;
+    this.#reserved.wasReleased = true;
+    this.own.reservation?.setDispensable(false);
+  }
+
+  /** Called when the client is released. If it is still busy, a later `idle()` decides whether it stays in the pool. */
+  release(isBusy: boolean): ReleaseAction {
+    this.#isReleased = true;
+    return isBusy && this.#loss?.isCancel !== true ? "keep" : this.idle();
+  }
+
+  /**
+   * Called when the client has no statement left to run. A released client keeps its open transaction, so that `begin`, a
+   * write and `rollback` sent in separate `pool.query` calls run in one.
+   */
+  idle(): ReleaseAction {
+    if (!this.#isReleased) return "keep";
+    if (this.#loss !== undefined) return this.#loss.isCancel ? "remove" : "lost";
+    const { own, own: { state } } = this, group = this.#group;
+    this.#reserved.wasReleased = true;
+    own.settle(true);
+    // As in `pg`, the pool replaces it, and runs its hooks again. Only settings that no hook would restore are worth more.
+    const isReplaced = own.possibleLoss && (!this.#carried.current || group.hasConnectHook());
+    const onlySets = state.sets && !state.holds && !state.isInTransaction;
+    return isReplaced || onlySets && group.lacksConnections ? "remove" : "keep";
+  }
+
+  reconsider(): void {
+    if (this.own.possibleLoss && !this.#running && !this.#isReleased) this.#listener.mayHaveLost();
+    if (this.#running || this.#loss || this.#cancel.signal.aborted) return;
+    this.own.settle(false);
+    if (this.idle() === "remove") this.#listener.leavePool();
+  }
+
+  /** Ends the client. Resolves when its own connection has been reset or closed. */
+  end(): Promise<void> | undefined {
+    // Reset before aborting. An abort drops the connection, whose locks then remain until the server notices.
+    if (this.#running) this.#cancel.destroy();
+    const cleared = this.own.end();
+    if (cleared === undefined) this.#cancel.destroy();
+    return cleared?.then(() => this.#cancel.destroy());
+  }
+
+  #send(statement: Statement): Promise<RunResult> {
+    const { own } = this, { commands, readsSequence, isPlainRead, names } = statement.needs;
+    // Without a connection of its own a read can be pipelined.
+    const shares = isPlainRead && names.length === 0 && !this.#group.keepsConnections;
+    own.begin(!readsSequence, shares);
+    const mayCarry = commands?.every((one) => one !== undefined) && this.#loss === undefined &&
+      !own.state.isInTransaction && this.#group.session.appliesSettings;
+    return mayCarry ? this.#carry(statement, commands) : this.#route(statement);
+  }
+
+  /** Runs a text that only changes settings. If they cannot be carried, it is sent as it is, and pins the client. */
+  async #carry(statement: Statement, commands: readonly SettingCommand[]): Promise<RunResult> {
+    const { own } = this, { plan, bound } = statement, { settings } = this.#caller;
+    let rejection: unknown;
+    try {
+      const isKept = own.state.isPresent || own.state.unchecked.size > 0 ||
+        own.applied.isOnSession || this.#group.keepsConnections;
+      const reservation = own.reservation ?? (isKept ? await this.#reserve("read") : undefined);
+      // A session that may have other settings is the only place where all of them are known.
+      const isPinned = reservation && own.state.sets && await own.applied.keepsSession(reservation);
+      const onSession = reservation !== undefined && own.lending === "kept";
+      const evaluate: Evaluate = async (sent, given) => {
+        const evaluation = { settings: onSession ? settings : given, onSession };
+        const of = this.#group.session.planOf(sent.text);
+        const result = await this.#route({
+          plan: of,
+          bound: { ...sent, evaluation, receiver: undefined },
+          needs: needsOf(this.#group.session.planOf("select")),
+        });
+        return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
+      };
+      const result = !isPinned &&
+        await this.#carried.change(commands, bound, { callers: settings, onSession }, evaluate);
+      if (result && onSession) {
+        await own.applied.noteSet(reservation, this.#optionsOf(bound, plan));
+      }
+      if (result) return result;
+    } catch (error) {
+      if (!isRejection(error)) {
+        this.#loseWith(plan, error as Error);
+        throw error;
+      }
+      if (isAboutSetting(error)) throw error;
+      rejection = error;
+    }
+    return await this.#route(statement).catch((error: unknown) => {
+      throw isUsageError(error) ? rejection ?? error : error;
+    });
+  }
+
+  #route(statement: Statement): Promise<RunResult> {
+    const { plan, bound, needs } = statement, { own } = this;
+    const group = this.#group, caller = this.#caller, carried = this.#carried.current;
+    if (needs.cancels) group.repeatCancel(bound.text, bound.values);
+    const wantsSettings = carried !== undefined && this.#wantsSettings(plan);
+    const isReserved = own.reservation || this.#loss || wantsSettings || this.#needsReserved(needs);
+    const stayed = !isReserved && this.#staysOnPrimary;
+    own.running = own.state.isInTransaction ? undefined : needs;
+    own.stays ||= !needs.isPlainRead;
+    if (isReserved) return this.#runReserved(statement, wantsSettings);
+    const isUnchecked = own.expect(needs);
+    const options = this.#optionsOf(bound, plan);
+    const isRead = plan.classification.intent === "read";
+    if (bound.evaluation !== undefined) {
+      options.settings = bound.evaluation.settings;
+      options.isEvaluation = true;
+    } else if (carried !== undefined) {
+      options.settings = withCallers(carried, caller.settings);
+      options.native = { ...options.native, settingsOn: this.#settingsOn };
+    }
+    // A second attempt at the same time would have another session.
+    if (isUnchecked) options.hedge = false;
+    if (stayed && isRead) options.readPreference = "primary";
+    // For an evaluation: a replica may lack a role that was just created.
+    else if (
+      bound.evaluation || isRead && (!needs.isPlainRead || isUnchecked && !group.keepsConnections)
+    ) {
+      options.readPreference = group.statefulReadPreference(caller);
+    }
+    return caller.query(plan, bound.values, options);
+  }
+
+  readonly #settingsOn = (connection: Connection) => {
+    const hasThem = this.own.applied.isOnSession && connection === this.own.lease?.connection;
+    const missing = hasThem ? undefined : this.#carried.toSendOn(connection);
+    return withCallers(missing, this.#caller.settings);
+  };
+
+  /**
+   * Whether to set the carried settings for the session, which is faster than sending them each time. Not if the
+   * statement may run on a replica, or if connections are scarce.
+   */
+  #wantsSettings({ classification: { intent, queryType } }: Plan): boolean {
+    const { session, options, request } = this.#group;
+    // VACUUM and the like cannot share a transaction with their settings.
+    if (intent === "write" && queryType === "other") return session.hasSessions;
+    return !this.own.applied.isOnSession && this.#carried.wereSent && !request &&
+      !session.isPrimaryBusy && !this.#group.lacksConnections &&
+      this.#caller.modeOf(options.readPreference) === "primary";
+  }
+
+  #needsReserved(needs: SessionNeeds): boolean {
+    const { session } = this.#group;
+    if (needs.connection || this.own.state.isPresent) return true;
+    // Notices arrive only on a reserved connection. Plain reads forgo notices so that they can still use replicas.
+    const wantsNotices = (!needs.isPlainRead || this.own.stays) && this.#listener.wantsNotices();
+    // Over HTTP a statement's session cannot be kept afterwards.
+    const mayLeaveState = hasEffects(needs.effects) || this.own.state.hasDefinedState ||
+      needs.runsCode && needs.names.length > 0 && session.hasHttp;
+    return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
+  }
+
+  #optionsOf(bound: BoundStatement, { classification }: Plan): NativeOptions {
+    const { protocol, receiver } = bound;
+    const { options: { readPreference, prepare }, timeoutMs } = this.#group;
+    const isPrepared = (protocol === "named" || prepare) && classification.statements === 1;
+    const unprepared = protocol === "simple" ? protocol : "unnamed";
+    return {
+      native: this.own.native(isPrepared ? undefined : unprepared, receiver),
+      timeoutMs: bound.timeoutMs ?? this.#group.timeoutOf(this.#limiting) ?? timeoutMs,
+      signal: this.#cancel.signal,
+      readPreference,
+      settings: undefined,
+      isEvaluation: false,
+      hedge: receiver && false,
+    };
+  }
+
+  readonly failed = (failure: Failure): void => void this.#failures.push(failure);
+
+  readonly written = (isDoubtful: boolean): void => this.#caller.noteWrite(isDoubtful);
+
+  /** Reserves the client's connection first if necessary. */
+  #runReserved(statement: Statement, wantsSettings: boolean): Promise<RunResult> {
+    const { plan, bound, needs } = statement, { reservation, state } = this.own, loss = this.#loss;
+    if (loss && (!reservation || loss.rethrowsFor(bound.text))) return Promise.reject(loss.error);
+    const forSession = state.isNeeded || needs.connection || hasEffects(needs.effects) ||
+      wantsSettings || needs.names.length > 0 || bound.evaluation?.onSession === true;
+    const run = (on: Reservation) =>
+      this.#reserved.run(on, statement, this.#caller.settings, forSession);
+    if (!reservation) return this.#reserve(plan.classification.intent).then(run);
+    const ready = needs.isControl ? undefined : this.#limiting.ready();
+    return ready?.then(() => run(reservation)) ?? run(reservation);
+  }
+
+  #reserve(intent: Plan["classification"]["intent"]): Promise<Reservation> {
+    const { session, options, timeoutMs } = this.#group;
+    return this.own.reserve(intent === "transaction" ? session : this.#limiting, {
+      signal: this.#cancel.signal,
+      timeoutMs: options.query_timeout
+        ? this.#running?.bound.timeoutMs ?? timeoutMs
+        : this.#limiting.timeoutMs,
+      readPreference: intent === "read" && session.hasOnlyReplicas ? "nearest" : undefined,
+    });
+  }
+
+  readonly #onResult = (outcome: RunResult): void => {
+    const { own } = this, { plan, needs } = this.#running as Statement;
+    const mayHaveWritten = needs.runsCode && plan.classification.intent === "read";
+    this.#afterStatement(needs, true);
+    if (mayHaveWritten && (own.lease || own.possibleLoss)) this.written(false);
+    this.#settle?.(outcome);
+  };
+
+  readonly #onError = (error: Error): void => {
+    const { script } = this.#carried, statement = this.#running as Statement;
+    this.#noteFailure(statement, error);
+    if (isTimeout(error) || this.#cancel.isAborted) this.#noteCancel(error);
+    this.#afterStatement(statement.needs, false);
+    const { query_timeout: limitMs, redactErrors } = this.#group.options;
+    if (limitMs && isTimeout(error)) {
+      // The exact message of `pg`.
+      return this.#settle?.(undefined, new Error("Query read timeout", { cause: error }));
+    }
+    const thrown: Error & { position?: string } = toPgError(error, this.#failures, redactErrors);
+    if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
+    this.#settle?.(undefined, thrown);
+  };
+
+  #noteCancel(error: Error): void {
+    if (!this.#followsLoss) this.#causedByCancel = [error, this.own.possibleLoss?.error];
+  }
+
+  /** If a `begin`, a `set` or the session is lost, the statements queued behind must not run. */
+  #noteFailure({ plan, needs }: Statement, error: Error): void {
+    const { own, own: { reservation, state, applied } } = this;
+    state.mayHaveFreedResources ||= needs.effects.holds;
+    // An aborted caller cannot roll back or unlock. Close the connection so that the next caller inherits nothing.
+    const isUnusable = this.#cancel.isAborted || applied.hasFailed;
+    if (isUnusable) void reservation?.release(true);
+    const isLost = isUnusable || (reservation?.isLost ?? !isRejection(error));
+    if (!isLost || applied.local?.hasClosed) return;
+    const isPrerequisite = plan.control?.movesBoundary || needs.commands?.some(Boolean) ||
+      hasEffects(needs.effects);
+    if (isPrerequisite || state.isNeeded && reservation) return this.#loseWith(plan, error);
+    own.unreserve();
+    const isAnswered = own.lease && isHoldfastError(error) && error.sqlState !== undefined;
+    if (!isAnswered && needs.names.length > 0) own.mayHaveLost(needs.names, error);
+  }
+
+  /** After an abort, the client stays usable unless it had session state or a transaction. */
+  #afterStatement(needs: SessionNeeds, hasSucceeded: boolean): void {
+    const { own, own: { state } } = this;
+    this.#running = this.#carried.script = undefined;
+    this.#cancel.unfollow();
+    own.finish(needs, hasSucceeded);
+    if (this.#loss !== undefined) return;
+    if (this.#cancel.isAborted) {
+      if (state.isNeeded) {
+        void own.reservation?.release(true);
+        const error = new Error("The caller aborted");
+        if (!hasSucceeded) this.#noteCancel(error);
+        return this.lostState(error, undefined, state.isInTransaction);
+      }
+      own.unreserve();
+      this.#cancel = new ClientCancel(this.#group.session.signal);
+    }
+    own.settle(false);
+  }
+
+  #loseWith({ control }: Plan, error: Error): void {
+    const { own } = this, wasOpen = own.state.isInTransaction;
+    if (this.#loss !== undefined) return;
+    if (!own.state.isNeeded && !own.reservation?.isLost) own.unreserve();
+    this.lostState(error, undefined, wasOpen || control?.movesBoundary === true);
+    if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
+  }
+
+  lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
+    const hadLocks = this.own.state.locks && !this.#group.session.client.closed;
+    // Without an error, the pool and the lock's holder would learn of it at the end, which may wait for the catalog.
+    if ((this.#isReleased || hadLocks) && !this.#running) fatal ??= new Error(LOST);
+    const report = (): void => {
+      // Without a cancelled statement's error, nothing else would tell the application that it hears no notifications,
+      // or that another process has its lock.
+      const isCancel = this.#causedByCancel.includes(error);
+      // oxlint-disable-next-line no-console -- the application may have neither a listener nor a logger
+      if (hadLocks && isCancel) console.warn(LOCKS_ENDED);
+      this.#listener.lost(fatal, hadLocks && !isCancel);
+    };
+    // The catalog may show the lock only after the loss of other state was reported.
+    if (this.#loss && hadLocks) nextTick(report);
+    this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
+  }
+}

@@ -1,0 +1,339 @@
+/**
+ * With `pg` each client logs in: the server checks its credentials, and applies the present defaults of its role and
+ * database (`alter role … set`). Here a new client may use older connections, so `connect()` first retires them if the
+ * defaults have changed. A client outside a pool also logs in. A pool goes on with its connections while logins fail.
+ *
+ * @module
+ */
+
+import { wait } from "../../../../src/async/wait.ts";
+import type { ClientState, EndpointState } from "../../../../src/client/client-state.ts";
+import { askOverAny } from "../../../../src/health/probes/ask-over-any-connection.ts";
+import { CREDENTIALS_FAILED, Failure } from "../../../../src/model/failure.ts";
+import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
+import { constants } from "node:os";
+import { clearTimeout, setTimeout } from "node:timers";
+import type { Answer } from "../../../../src/model/result.ts";
+import type { Connection, Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
+import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { Logins } from "../../../connectors/postgres/connector/logins.ts";
+import { LOST, toFatalError } from "../to-pg-error.ts";
+import { passwordOf, type Resolved, type Server } from "./resolve.ts";
+import { isIP, type Socket } from "node:net";
+import { addressesOf, isKnownToScaleToZero } from "../../../shared/postgres/config/addresses.ts";
+import { isHyperdriveHost, warnOfCache } from "../../../shared/postgres/config/hyperdrive.ts";
+import type { LoginQuery } from "../../../shared/postgres/config/options.ts";
+import { formatHostPort } from "../../../shared/postgres/config/primary-conninfo.ts";
+import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
+import { opener } from "../../../connectors/postgres/connector/open.ts";
+import { connectorTo } from "../../../connectors/postgres/postgres.ts";
+
+/** Admits the new `pg` clients of one holdfast client. */
+export class NewClients {
+  readonly #client: ClientState;
+  readonly #logins: readonly ServerLogin[];
+  /** The endpoint of each login. */
+  readonly #ids: readonly string[];
+  /** Counts the clients, new ones included. `undefined` for a pool. */
+  readonly #countClients: (() => number) | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+  /** The check that has not begun yet. One that has may be older than a change that its caller has made. */
+  #next: Promise<void> | undefined;
+
+  constructor(client: ClientState, logins: readonly ServerLogin[], countClients?: () => number) {
+    this.#client = client;
+    this.#logins = logins;
+    this.#ids = [...client.endpoints.keys()];
+    this.#countClients = countClients;
+  }
+
+  /** What `connect()` waits for. Rejects with the error of `pg`. */
+  readonly admit = async (resets?: Promise<unknown>): Promise<void> => {
+    const { probe, execution: { timeout: { connectionMs } } } = this.#client.settings;
+    if (!this.#logins.some((login) => login.hasSucceeded)) {
+      const attempts = this.#logins.map((login) =>
+        login.attempt(connectionMs).catch((failure: Failure) =>
+          Promise.reject(login.toError(failure))
+        )
+      );
+      return void await Promise.any(attempts).catch(() => attempts[0]);
+    }
+    const checked = this.#next ??= Promise.all([this.#last, resets]).then(() => {
+      this.#next = undefined;
+      return this.#check(connectionMs);
+    });
+    this.#last = checked.catch(() => {});
+    // A server that does not answer is left to the statements, which may wait or go elsewhere.
+    const limitMs = Math.min(probe.timeoutMs, connectionMs / 2);
+    if (await wait(this.#client, undefined, limitMs, this.#last) === "done") await checked;
+  };
+
+  async #check(timeoutMs: number): Promise<void> {
+    const endpoints = [...this.#client.endpoints.values()];
+    const alive = endpoints.filter(({ health }) =>
+      health.state !== "down" && health.state !== "suspect"
+    );
+    const endpoint = alive.find(({ member }) => member.role === "primary") ?? alive[0];
+    const login = endpoint && this.#logins[this.#ids.indexOf(endpoint.id)];
+    if (endpoint === undefined || login === undefined || this.#client.closed) return;
+    const clients = this.#countClients?.();
+    if (clients !== undefined) makeRoom(endpoint, clients);
+    const defaults = clients === undefined
+      ? await this.#askIdle(endpoint, login)
+      : await login.attempt(timeoutMs).catch((failure: Failure) => {
+        if (isRefusal(failure)) throw login.toError(failure);
+        return this.#askIdle(endpoint, login);
+      });
+    if (defaults === undefined) return;
+    for (const { id, pool } of endpoints) {
+      if (this.#logins[this.#ids.indexOf(id)]?.forgetOtherThan(defaults)) pool.clear("retired");
+    }
+  }
+
+  /** The present defaults, if a connection is idle. The sessions behind a pooler are older than any client anyway. */
+  async #askIdle(endpoint: EndpointState, login: ServerLogin): Promise<string | undefined> {
+    const [lease] = endpoint.pool.leases;
+    if (login.defaults === undefined || lease?.isViaPooler !== false) return undefined;
+    if (!endpoint.pool.hasIdle) await this.#client.scope.pending.probes.get(endpoint);
+    return await askOverAny(this.#client.scope, endpoint, askDefaults, () => false).catch(() =>
+      undefined
+    );
+  }
+}
+
+/** Closes the idle connections that `pg` would not have. A pooler in session mode would make the login wait for them. */
+function makeRoom({ pool }: EndpointState, clients: number): void {
+  while (pool.size >= clients) {
+    const lease = pool.lend();
+    if (lease === undefined) return;
+    pool.left(lease, "idle");
+  }
+}
+
+function isRefusal(failure: Failure): boolean {
+  return failure.code === CREDENTIALS_FAILED ||
+    classifyFailure(failure, "postgres").kind === "misconfigured";
+}
+
+/** How long a connection waits for the holdfast client to ask for one (our choice). */
+const KEEP_MS = 1_000;
+
+/** The settings that a login of this role to this database gets. Every role may read them. */
+const DEFAULTS = `select setdatabase, setrole, setconfig from pg_catalog.pg_db_role_setting
+  where (setrole = 0 or pg_catalog.pg_get_userbyid(setrole) = session_user)
+    and setdatabase in (0, (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()))`;
+
+/**
+ * The logins that `connect()` makes itself to one server: one attempt, which fails with the error of `pg`. They open no
+ * circuit, so a program that waits for its database to start, or creates it, gets through as soon as it is there. The
+ * connection of an attempt becomes the next that `connector` returns.
+ */
+export class ServerLogin {
+  readonly connector: Connector;
+  readonly #plain: Connector;
+  readonly #current: () => Server;
+  readonly #backoff = new Logins();
+  #attempt: Promise<string | undefined> | undefined;
+  #abort: AbortController | undefined;
+  #kept: Connection | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #credentialsError: unknown;
+  /** The defaults of the latest login, and whether open connections may have others. */
+  defaults: string | undefined;
+  #isMixed = false;
+  hasSucceeded = false;
+
+  constructor(current: () => Server) {
+    this.#current = current;
+    const answered = (answer: Answer | Failure): void => {
+      if (!(answer instanceof Failure)) this.#note(textOf(answer));
+    };
+    const query = isWorkerd ? undefined : { text: DEFAULTS, answered };
+    const onPasswordError = (error: unknown) => this.#credentialsError = error;
+    const plain = this.#plain = connectorOf(current, this.#backoff, query, onPasswordError);
+    const connect: Connector["connect"] = async (options) =>
+      this.#take() ?? await plain.connect(options);
+    this.connector = { ...plain, connect };
+  }
+
+  /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share one attempt. */
+  attempt(timeoutMs: number): Promise<string | undefined> {
+    return this.#attempt ??= this.#logIn(timeoutMs).finally(() => this.#attempt = undefined);
+  }
+
+  toError(failure: Failure): Error {
+    const own = failure.code === CREDENTIALS_FAILED && this.#credentialsError;
+    return own instanceof Error ? own : toConnectError(failure, this.#current().resolved);
+  }
+
+  /** Returns whether there were logins with other defaults, whose connections the caller has to retire. */
+  forgetOtherThan(defaults: string): boolean {
+    this.#note(defaults);
+    if (!this.#isMixed) return false;
+    this.#isMixed = false;
+    void this.#take()?.close();
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.#abort?.abort();
+    await this.#take()?.close();
+  }
+
+  async #logIn(timeoutMs: number): Promise<string | undefined> {
+    const { signal } = this.#abort ??= new AbortController();
+    void this.#take()?.close();
+    // The backoff is for holdfast's own logins. The application has asked for this one.
+    if (this.hasSucceeded) this.#backoff.forgetRefusal();
+    this.#kept = await this.#plain.connect({ timeoutMs, signal, asksRole: !this.hasSucceeded });
+    this.hasSucceeded = true;
+    this.#timer = setTimeout(() => void this.#take()?.close(), signal.aborted ? 0 : KEEP_MS);
+    return this.defaults;
+  }
+
+  #note(defaults: string): void {
+    this.#isMixed ||= (this.defaults ?? defaults) !== defaults;
+    this.defaults = defaults;
+  }
+
+  #take(): Connection | undefined {
+    const kept = this.#kept;
+    this.#kept = undefined;
+    clearTimeout(this.#timer);
+    return kept?.usable ? kept : undefined;
+  }
+}
+
+/** Asks over an open connection which defaults a login would get now. */
+async function askDefaults(connection: Connection): Promise<string> {
+  return textOf(await connection.run(DEFAULTS, [], { prepare: false, raw: true }));
+}
+
+function textOf({ rows }: Answer): string {
+  return rows.map((row) => JSON.stringify(row)).sort().join();
+}
+
+/** The messages of `pg`, on which libraries match. */
+const MESSAGES: Readonly<Record<string, string>> = {
+  CONNECTION_CLOSED: LOST,
+  CONNECT_TIMEOUT: "timeout expired",
+  ERR_TLS_NOT_OFFERED: "The server does not support SSL connections",
+};
+
+function toConnectError(cause: Failure, { host, port }: Resolved): Error {
+  const { code = "" } = cause;
+  const error = (message: string, fields?: object): Error =>
+    Object.assign(new Error(message, { cause }), fields);
+  if (MESSAGES[code] !== undefined) return error(MESSAGES[code]);
+  if (code === "ENOTFOUND" || code === "EAI_AGAIN") {
+    // These are libuv's numbers. Prisma's adapter requires `errno` and `syscall`.
+    const errno = code === "ENOTFOUND" ? -3008 : -3001;
+    return error(`getaddrinfo ${code} ${host}`, {
+      errno,
+      code,
+      syscall: "getaddrinfo",
+      hostname: host,
+    });
+  }
+  const number = Reflect.get(constants.errno, code) as number | undefined;
+  if (number !== undefined) {
+    const place = host.startsWith("/")
+      ? { address: `${host}/.s.PGSQL.${port}` }
+      : { address: host, port };
+    const fields = { errno: -number, code, syscall: "connect", ...place };
+    return error(`connect ${code} ${Object.values(place).join(":")}`, fields);
+  }
+  // Only the text of the TLS error: the driver's advice is about its own options.
+  const [, ofTls] =
+    /^The connection failed \(\w+\): (.*?)(?:\. Give its |$)/s.exec(cause.message) ?? [];
+  return toFatalError(cause, cause) ?? error(ofTls ?? cause.message, { code: cause.code });
+}
+
+/** The driver's default. The probes find a dead connection, and a program cannot observe them otherwise. */
+const KEEP_ALIVE_MS = 60_000;
+
+/**
+ * Creates a connector that connects as `pg` would. It bypasses the driver's own reading of URLs and variables, which has
+ * libpq's meanings. `current` is asked again at each login, because programs rotate passwords and certificates.
+ */
+function connectorOf(
+  current: () => Server,
+  logins: Logins,
+  loginQuery: LoginQuery | undefined,
+  onPasswordError: (error: unknown) => void,
+): Connector {
+  const { config, resolved } = current();
+  const { host } = resolved;
+  const port = String(resolved.port);
+  const { user, database, ...startup } = resolved.getStartupConf();
+  const { cached, scalesToZero = isKnownToScaleToZero(host) } = config.holdfast ?? {};
+  const keepAliveMs = config.keepAlive === false
+    ? 0
+    : config.keepAliveInitialDelayMillis || KEEP_ALIVE_MS;
+  const problems: ConnectorProblem[] = [];
+  const tls = (name: string): TlsPlan => tlsOf(resolved, name);
+  const [address] = addressesOf({ host, port }, keepAliveMs, tls, problems);
+  if (host.includes(",")) {
+    problems.push({
+      path: "host",
+      value: "a list",
+      allowed: "one host. List the others in holdfast.replicas",
+    });
+  }
+  // In the startup message a NUL ends a value, and what follows would be read as another parameter.
+  for (const [path, text] of Object.entries({ database, ...startup })) {
+    if (!String(text).includes("\0")) continue;
+    problems.push({ path, value: "a NUL character", allowed: "plain text" });
+  }
+  const isHyperdrive = isHyperdriveHost(host);
+  if (isHyperdrive) warnOfCache({ cached });
+  const isFollowed = !isHyperdrive && !host.startsWith("/");
+  const target = {
+    address: { ...address, ...(config.stream && { dial: () => dial({ config, resolved }) }) },
+    others: [],
+    sessionType: undefined,
+    hyperdrive: isHyperdrive
+      ? { binding: undefined, cached: cached ?? true, fresh: undefined }
+      : undefined,
+    database,
+    user,
+    password: undefined,
+    async credentials() {
+      const login = current().resolved;
+      if (!login.user) throw new TypeError("name a user in the configuration, or in PGUSER");
+      target.address.tls = tlsOf(login, address.host);
+      const password = passwordOf(login);
+      password.catch(onPasswordError);
+      return { user: login.user, password: await password };
+    },
+    bindsChannel: config.enableChannelBinding ? "prefer" as const : false,
+    prepare: true,
+    scalesToZero,
+    followAt: isFollowed ? formatHostPort({ host, port }) : undefined,
+    startup,
+    loginQuery,
+    types: {},
+    timestamp: undefined,
+    transform: undefined,
+    onNotice: undefined,
+  };
+  return connectorTo(target, problems, () => opener(target, logins));
+}
+
+function tlsOf({ ssl, sslNegotiation }: Resolved, host: string): TlsPlan {
+  if (!ssl) return { on: false };
+  // `pg` makes `key` non-enumerable.
+  const given = typeof ssl === "object" ? { ...ssl, ...(ssl.key && { key: ssl.key }) } : {};
+  const options = { host, ...given, ...(isIP(host) === 0 && { servername: host }) };
+  // In Workers the options have no effect with `pg`, and `node:tls` would refuse them.
+  return { on: true, orClear: false, direct: sslNegotiation === "direct", options, own: {} };
+}
+
+/** Opens the socket of the option `stream`, as the connector of Cloud SQL provides it. */
+function dial({ config: { stream, keepAlive }, resolved: { host, port, ssl } }: Server): Socket {
+  const socket = Reflect.apply(stream as () => Socket, undefined, [{ ssl, keepAlive }]) as Socket;
+  socket.setNoDelay(true);
+  if (host.startsWith("/")) socket.connect(`${host}/.s.PGSQL.${port}`);
+  else socket.connect(port, host);
+  return socket;
+}

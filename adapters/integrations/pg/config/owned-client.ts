@@ -1,0 +1,243 @@
+/**
+ * The holdfast client of a pool or a `pg` client that was given a configuration. A pool has its own. Clients outside a
+ * pool share one if their configurations are equal, because Sequelize, Knex and pg-pool create many.
+ *
+ * @module
+ */
+
+import { wait } from "../../../../src/async/wait.ts";
+import { OptionError, UsageError } from "../../../../src/errors.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
+import type { Session } from "../../../../src/session.ts";
+import type { SharedWrites } from "../../../../src/sessions/causal-session.ts";
+import { connectWith, type Driver } from "../../../../src/entries/connect.ts";
+import type { Connector } from "../../../../src/ports/connector.ts";
+import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { MAX_TIMEOUT_MS } from "../../../shared/query-builders/session.ts";
+import type { GroupOptions } from "../client-group.ts";
+import {
+  destinationKey,
+  type PoolConfig,
+  resolve,
+  resolveReplica,
+  type Server,
+  sharingKey,
+} from "./resolve.ts";
+import { NewClients, ServerLogin } from "./logins.ts";
+
+/** What a pool or a `pg` client runs over. */
+export interface Source {
+  readonly db: Holdfast | Session;
+  readonly options: GroupOptions;
+  /** To be called once, at the end. Absent if the application closes `db`. */
+  readonly close?: () => Promise<void>;
+  /** What `connect()` has to wait for before it uses `db`. `resets`: of the connections of ended clients. */
+  readonly reach?: ((resets?: Promise<unknown>) => Promise<void>) | undefined;
+}
+
+type Owned = Required<Omit<Source, "options">>;
+
+/** The connect timeout where `pg` has none and there is no other server to try (our choice). */
+const CONNECT_MS = 30_000;
+/** How long the end waits for the position of the last write, which other pools need (our choice). */
+const POSITION_MS = 1_000;
+/** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
+const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
+
+/** `pg` has read the configuration, so a bundle needs none of the driver's parsers of URLs and options. */
+const DRIVER: Driver = {
+  dialect: "postgres",
+  connectorOptions: "",
+  connectorOf: (connector) => connector as Connector,
+};
+
+const shared = new Map<string, Owned & { users: number }>();
+/** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
+const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
+
+/** Finds or creates the holdfast client of a configuration. Its last user closes it. */
+export function sharedSource(server: Server): Source {
+  const key = sharingKey(server);
+  const entry = entryOf(
+    shared,
+    key,
+    () => ({ ...create(() => server, (): number => entry.users), users: 0 }),
+  );
+  entry.users++;
+  return {
+    db: entry.db,
+    reach: entry.reach,
+    options: optionsOf(server),
+    async close() {
+      if (--entry.users > 0) return;
+      // In Workers only the request's connections close, and the next request need not read the catalog again.
+      if (!isWorkerd && shared.get(key) === entry) shared.delete(key);
+      await entry.close();
+    },
+  };
+}
+
+function create(current: () => Server, countClients?: () => number): Owned {
+  const { config, resolved: { host, port, database } } = current();
+  const given = config.holdfast ?? {};
+  const { replicas = [], prepare: _p, redactErrors: _r, cached: _c, scalesToZero: _s, ...options } =
+    given;
+  if (typeof given !== "object" || Array.isArray(given) || !Array.isArray(replicas)) {
+    const allowed = "{ replicas: [url], …options }";
+    throw new OptionError([{ path: "holdfast", value: "a value of another type", allowed }]);
+  }
+  const logins = [current, ...replicas.map((_, index) => () => resolveReplica(current(), index))]
+    .map((server) => new ServerLogin(server));
+  const connectors = logins.map(({ connector }) => connector);
+  const connectionMs = toMs(config.connectionTimeoutMillis) ||
+    (replicas.length > 0 ? 0 : CONNECT_MS);
+  const db = withinField(() =>
+    connectWith(DRIVER, replicas.length > 0 ? connectors : connectors[0], {
+      ...options,
+      pool: { ...lifetimesOf(config), ...options.pool },
+      execution: {
+        ...options.execution,
+        timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
+      },
+    })
+  );
+  const written = entryOf(
+    writes,
+    `${host}:${port}/${database}`,
+    () => ({ count: 0, hasWarned: false }),
+  );
+  const { bookmarks, client } = db.sessionOfTools.internals;
+  if (bookmarks !== undefined) bookmarks.own.shared = written;
+  client.hasWarnedOfPooler = written.hasWarned;
+  return {
+    db,
+    // In Workers a login belongs to one request, and is sent together with its first statement.
+    reach: isWorkerd ? undefined : new NewClients(client, logins, countClients).admit,
+    async close() {
+      written.hasWarned ||= client.hasWarnedOfPooler === true;
+      const { underway, next = underway } = client.scope.pending.positionQueries;
+      if (next !== undefined) await wait(client, undefined, POSITION_MS, next);
+      await Promise.all([close(db), ...logins.map((login) => login.close())]);
+    },
+  };
+}
+
+/** Makes the error for an unknown option list the options of the field `holdfast`. */
+function withinField(open: () => Holdfast): Holdfast {
+  try {
+    return open();
+  } catch (error) {
+    if (!(error instanceof OptionError)) throw error;
+    const own = "one of replicas, prepare, redactErrors, cached, scalesToZero,";
+    throw new OptionError(
+      error.problems.map((one) => ({
+        ...one,
+        allowed: one.allowed.replace(/^one of endpoints,/, own),
+      })),
+    );
+  }
+}
+
+/** The connections outlive the pool's clients, so the pool's limits have to apply to them as well. */
+function lifetimesOf({ idleTimeoutMillis, maxLifetimeSeconds }: PoolConfig): object {
+  return {
+    ...(idleTimeoutMillis !== undefined && { idleTimeoutMs: toMs(idleTimeoutMillis) }),
+    ...(maxLifetimeSeconds && { maxLifetimeMs: toMs(maxLifetimeSeconds * 1000) }),
+  };
+}
+
+function optionsOf({ config, resolved }: Server): GroupOptions {
+  const { prepare = false, redactErrors = false, execution } = config.holdfast ?? {};
+  return {
+    prepare,
+    redactErrors,
+    query_timeout: toMs(resolved.connectionParameters.query_timeout || config.query_timeout) ||
+      execution?.timeout?.queryMs,
+    connectionTimeoutMillis: toMs(config.connectionTimeoutMillis),
+    allowExitOnIdle: (config as PoolConfig).allowExitOnIdle || undefined,
+  };
+}
+
+/** `pg` passes a duration to `setTimeout`, which also takes a text or a fraction. */
+export function toMs(value: unknown): number {
+  return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
+}
+
+/** Inside a session `db.close()` would leave the client open. */
+function close(db: Holdfast): Promise<void> {
+  const current = db.scoped();
+  return current.get() === undefined ? db.close() : current.run(undefined, () => db.close());
+}
+
+function entryOf<Entry>(map: Map<string, Entry>, key: string, create: () => Entry): Entry {
+  const entry = map.get(key) ?? create();
+  map.delete(key);
+  map.set(key, entry);
+  const [oldest = key] = map.keys();
+  if (map.size > MAX_ENTRIES) map.delete(oldest);
+  return entry;
+}
+
+const DIFFERS =
+  "A client of this pool has another address or other settings than pool.holdfast, whose sessions would not " +
+  "apply to it. Give them in the pool's configuration, and create a new pool when they change";
+
+/**
+ * The server of a pool's first use, with the latest credentials for it. `pg` reads `pool.options` again for each client,
+ * and a subclass in the option `Client` may change what it is given. Programs use both to rotate credentials.
+ */
+export class PoolServer {
+  readonly #options: PoolConfig;
+  #key: string | undefined;
+  #latest: Server | undefined;
+  #isExposed = false;
+  #hasOthers = false;
+
+  constructor(options: PoolConfig) {
+    this.#options = options;
+    try {
+      if (options.connectionString) this.#report(resolve(options));
+    } catch {
+      // As with `pg`, the first use throws it.
+    }
+  }
+
+  readonly #current = (): Server => {
+    if (this.#latest === undefined) {
+      this.#report(this.#latest = resolve(this.#options));
+      this.#key = destinationKey(this.#latest);
+    } else if (this.#options.Client === undefined) this.#follow(resolve(this.#options));
+    return this.#latest;
+  };
+
+  /** Creates the pool's own holdfast client. */
+  createSource(): Source {
+    return { ...create(this.#current), options: optionsOf(this.#current()) };
+  }
+
+  /** Whether a client may use the pool's connections. If so, later logins have its credentials. */
+  admits(server: Server): boolean {
+    if (this.#latest === undefined) this.#current();
+    if (this.#follow(server)) return true;
+    if (this.#isExposed) throw new UsageError(DIFFERS);
+    this.#hasOthers = true;
+    return false;
+  }
+
+  /** The application takes the holdfast client. The role and settings of its sessions have to reach every client. */
+  expose(): void {
+    if (this.#hasOthers) throw new UsageError(DIFFERS);
+    this.#isExposed = true;
+  }
+
+  #follow(server: Server): boolean {
+    if (destinationKey(server) !== this.#key) return false;
+    this.#latest = server;
+    return true;
+  }
+
+  /** Completes `pool.options` for OpenTelemetry and Sentry. A connection string overrides these fields. */
+  #report({ resolved: { host, port, database, user } }: Server): void {
+    Object.assign(this.#options, { host, port, database, user });
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * A configuration of `pg`. `pg` itself resolves it, so that the URL, the `PG*` variables and `pg.defaults` have its
+ * precedence. Its keys decide which clients may share connections.
+ *
+ * @module
+ */
+
+import type { ConnectionOptions } from "node:tls";
+import pg from "pg";
+import { OptionError } from "../../../../src/errors.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
+import type { Session } from "../../../../src/session.ts";
+import { createHash } from "node:crypto";
+import type { ClientOptions } from "../../../connectors/postgres/connect.ts";
+import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
+import type { HoldfastPgOptions } from "../client-group.ts";
+
+/** Read once, because an application may replace `pg.Client` with our subclass. */
+export const PgClient: typeof pg.Client = pg.Client;
+
+/** The members of a `pg.Client` that hold its resolved configuration. */
+export interface Resolved {
+  readonly host: string;
+  readonly port: number;
+  readonly user: string | undefined;
+  readonly database: string | undefined;
+  readonly password: unknown;
+  readonly ssl: boolean | ConnectionOptions;
+  readonly sslNegotiation?: string;
+  readonly replication?: unknown;
+  readonly connectionParameters: { query_timeout?: number | string | false };
+  getStartupConf(): Record<string, string>;
+}
+
+/** One server's configuration, as given and as resolved. */
+export interface Server {
+  readonly config: ClientConfig;
+  readonly resolved: Resolved;
+}
+
+/** Whether the first argument of `Pool` or `Client` is a holdfast client or session. */
+export function isHoldfast(given: unknown): given is Holdfast | Session {
+  return typeof given === "object" && given !== null && "reserve" in given &&
+    "transaction" in given;
+}
+
+/** Fields that a spread can miss: pg-pool and Knex hide the password, and a class may have getters. */
+const FIELDS = ["connectionString", "host", "port", "database", "user", "password", "ssl"] as const;
+
+export function copyConfig<Config extends ClientConfig>(
+  given: string | Config | undefined,
+): Config {
+  if (typeof given === "string") return { connectionString: given } as Config;
+  const copy = { ...given } as Config;
+  for (const name of FIELDS) if (given?.[name] !== undefined) Reflect.set(copy, name, given[name]);
+  return copy;
+}
+
+/** Opens nothing. Throws what the constructor of `pg.Client` throws. */
+export function resolve(given: ClientConfig): Server {
+  const config = copyConfig(given);
+  const client = new PgClient({ ...config, connection: {} } as ClientConfig);
+  return { config, resolved: client as unknown as Resolved };
+}
+
+/** Resolves the replica at `index` of `holdfast.replicas`. */
+export function resolveReplica({ config, resolved }: Server, index: number): Server {
+  const own = copyConfig(config.holdfast?.replicas?.[index]);
+  // Without a host `pg` would take PGHOST or localhost, which may be another database.
+  if (!own.connectionString && !own.host) {
+    throw new OptionError([{
+      path: `holdfast.replicas[${index}]`,
+      value: "no host",
+      allowed:
+        "a connection string, or a configuration with a host. Check that the variable is set",
+    }]);
+  }
+  const { port, password, ssl, sslNegotiation: sslnegotiation } = resolved;
+  const merged = {
+    ...config,
+    ...resolved.getStartupConf(),
+    connectionString: undefined,
+    port,
+    password,
+    ssl,
+    sslnegotiation,
+    ...Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)),
+  } as ClientConfig;
+  const replica = resolve(merged);
+  // In `pg` a connection string also replaces the fields that it leaves out.
+  for (const name of missingIn(own.connectionString ?? "")) {
+    Object.assign(replica.resolved, { [name]: merged[name] });
+    Object.assign(replica.resolved.connectionParameters, { [name]: merged[name] });
+  }
+  return replica;
+}
+
+function missingIn(text: string): readonly ("user" | "password" | "database")[] {
+  if (!URL.canParse(text)) return [];
+  const { username: user, password, pathname, searchParams } = new URL(text);
+  const parts = { user, password, database: pathname.slice(1) };
+  return (["user", "password", "database"] as const)
+    .filter((name) => parts[name] === "" && !searchParams.has(name));
+}
+
+/** The password for one login: the given one, the result of its function, or that of the password file. */
+export async function passwordOf(resolved: Resolved): Promise<string> {
+  const { password, connectionParameters } = resolved;
+  const found: unknown = typeof password === "function"
+    ? await Reflect.apply(password, resolved, [connectionParameters])
+    : password ?? await fromPasswordFile(resolved);
+  if (typeof (found ?? "") !== "string") throw new TypeError("Password must be a string");
+  return (found ?? "") as string;
+}
+
+function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> {
+  // The private method that reads the password file, by its present and its earlier name.
+  const read: unknown = Reflect.get(PgClient.prototype, "_getPassword") ??
+    Reflect.get(PgClient.prototype, "_checkPgPass");
+  return new Promise((found) => {
+    const done = (): void => found(copy.password);
+    // `pg` stores the password, and emits an error where there is no file system.
+    const copy = { password: null, connectionParameters: { ...connectionParameters }, emit: done };
+    Reflect.apply(typeof read === "function" ? read : done, copy, [done]);
+  });
+}
+
+/** Deeper objects are compared by identity, which also ends a cycle. */
+const MAX_DEPTH = 6;
+
+const ids = new WeakMap<object, number>();
+let lastId = 0;
+
+/** Equal if both connect to the same database with the same settings, whatever the credentials and certificates. */
+export function destinationKey({ config, resolved }: Server): string {
+  const { host, port } = resolved;
+  const startup = { ...resolved.getStartupConf(), user: undefined };
+  return keyOf([host, port, startup, config.stream]);
+}
+
+/** Equal if the credentials, the replicas and the options are equal too. */
+export function sharingKey(server: Server): string {
+  const { config, resolved: { user, password, ssl, sslNegotiation } } = server;
+  const { store, tracer, ...options } = config.holdfast ?? {};
+  return keyOf([
+    [destinationKey(server), user, password, ssl, sslNegotiation, config.enableChannelBinding],
+    [config.keepAlive, config.keepAliveInitialDelayMillis, config.connectionTimeoutMillis],
+    [describe(store, 0), describe(tracer, 0)],
+    options,
+  ]);
+}
+
+function keyOf(parts: readonly unknown[]): string {
+  return createHash("sha256").update(describe(parts, MAX_DEPTH)).digest("base64");
+}
+
+/** Plain data counts by its content, because Sequelize copies it for each client. All else counts by its identity. */
+function describe(value: unknown, depth: number): string {
+  if (typeof value === "string" || value instanceof Uint8Array) return JSON.stringify(value);
+  if (Object(value) !== value) return String(value);
+  const object = value as Record<string, unknown>;
+  const prototype = Reflect.getPrototypeOf(object);
+  const isPlain = Array.isArray(value) || prototype === null || prototype === Object.prototype;
+  if (isPlain && depth > 0) {
+    const fields = Object.getOwnPropertyNames(object).sort();
+    return `{${fields.map((name) => `${name}:${describe(object[name], depth - 1)}`).join()}}`;
+  }
+  if (!ids.has(object)) ids.set(object, ++lastId);
+  return `#${ids.get(object)}`;
+}
+
+/** The field `holdfast` of a configuration: replicas, and the options of `connect()`. */
+export interface HoldfastConfig
+  extends
+    Omit<ClientOptions, "fresh">,
+    Pick<HoldfastPgOptions, "prepare" | "redactErrors">,
+    Pick<PostgresOptions, "scalesToZero"> {
+  /**
+   * The replicas, as connection strings or configurations of `pg`. Each must name its host, and takes from the primary
+   * what it leaves out. `readPreference` decides whether reads go there.
+   */
+  readonly replicas?: readonly (string | pg.ClientConfig | undefined)[];
+}
+
+/** The configuration of a `pg.Client`. */
+export interface ClientConfig extends pg.ClientConfig {
+  /** Replicas and holdfast's options. */
+  holdfast?: HoldfastConfig | undefined;
+}
+
+/** The configuration of a `pg.Pool`. */
+export interface PoolConfig extends pg.PoolConfig {
+  /** Replicas and holdfast's options. */
+  holdfast?: HoldfastConfig | undefined;
+}

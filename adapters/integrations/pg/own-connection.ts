@@ -1,0 +1,468 @@
+/**
+ * The connection of one `pg` client, and for how long the client keeps it. It is reserved only for a transaction or for
+ * known session state. Otherwise it is idle in its pool, where no other caller gets it (`src/pool/lease-owner.ts`).
+ *
+ * Views, triggers and functions may leave state that no statement's text shows. Only when the connection is wanted by
+ * others, or lost, is the catalog asked about the names that were used on it.
+ *
+ * @module
+ */
+
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  clientFailure,
+  diedIdle,
+  type HealthEndpoint,
+  inSession,
+  knownLending,
+  type Lease,
+  LeaseOwner,
+  type NativeSession,
+  type NativeStatement,
+  refuseNativeLeak,
+  type Reservation,
+  type ReserveRequest,
+  tellQuietly,
+} from "../../../src/entries/native-session.ts";
+import type { CloseReason } from "../../../src/model/connection-event.ts";
+import type { Notice, Notification } from "../../../src/ports/connector.ts";
+import { hasEffects } from "../../../src/statement/session/code.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { SessionListener } from "./session-loss.ts";
+import { AppliedSettings } from "./settings/applied-settings.ts";
+import type { CarriedSettings } from "./settings/carried-settings.ts";
+import { type SessionNeeds, SessionStateTracker } from "./state/needs.ts";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { RawRow } from "../../../src/model/result.ts";
+import type { HiddenEffects } from "./state/catalog.ts";
+import { connectTimeoutError, LOST, toFatalError } from "./to-pg-error.ts";
+
+/** After this long without a statement, a checked-out client yields to waiting calls, which it may await (our choice). */
+const YIELD_MS = 500;
+/** The pause between two questions whether a lost session had a lock (our choice). */
+const RETRY_MS = 1_000;
+/** The longest wait for a connection at checkout (our choice). After this time the client continues without one. */
+const CONNECT_MS = 1_000;
+const IN_DOUBT: HiddenEffects = { sets: true, holds: false, locks: false };
+
+/** The client that a connection is kept for. */
+export interface HoldingClient {
+  /** The signal of its statements. */
+  readonly signal: AbortSignal;
+  /** Gets the failure that a statement's error is made of. Its texts are not redacted. */
+  readonly failed: (failure: Failure) => void;
+  /** A write was committed on the reserved connection, or may have been. */
+  readonly written: (isDoubtful: boolean) => void;
+  /** Called when a session with state is lost. `fatal` is the server's error. */
+  lostState(error: Error, fatal: Error | undefined): void;
+  /** Called between statements, when the session has turned out to have state, or is lost. */
+  reconsider(): void;
+}
+
+/** What went with a connection, or with a statement that has failed, if it may have been session state. */
+interface PossibleLoss {
+  readonly names: readonly string[];
+  readonly error: Error;
+  readonly fatal: Error | undefined;
+}
+
+export class OwnConnection extends LeaseOwner {
+  readonly state: SessionStateTracker = new SessionStateTracker();
+  endpoint: HealthEndpoint | undefined;
+  reservation: Reservation | undefined;
+  readonly applied: AppliedSettings;
+  possibleLoss: PossibleLoss | undefined;
+  /** Whether a statement has been handed to the core. */
+  isBusy = false;
+  /** Whether the client has run more than plain reads since its checkout, and so may ask for `currval()`. */
+  stays = false;
+  /** Whether the pool would have closed the connection. */
+  #isOutdated = false;
+  #isEnded = false;
+  #watching: Promise<void> | undefined;
+  #hasLostState = false;
+  /** Which connection of the running statement becomes the client's own. */
+  #takes: "any" | "socket" | "primary" | undefined;
+  /** Where that statement runs, if the client could keep that connection. */
+  #sent: Parameters<OwnConnection["take"]> | undefined;
+  running: SessionNeeds | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #group: ClientGroup;
+  readonly #client: HoldingClient;
+  readonly #noticed: (notice: Notice) => void;
+  readonly #notified: (notification: Notification) => void;
+
+  constructor(
+    group: ClientGroup,
+    client: HoldingClient,
+    listener: SessionListener,
+    carried: CarriedSettings,
+  ) {
+    super();
+    this.applied = new AppliedSettings(carried);
+    this.#group = group;
+    this.#client = client;
+    this.#noticed = inSession(group.session.client, listener.noticed.bind(listener));
+    const notified = inSession(group.session.client, listener.notified.bind(listener));
+    this.#notified = (notification) => tellQuietly(notified, notification);
+  }
+
+  /** A health check that times out closes its connection, on which a function may have taken a lock. */
+  get isPrivate(): boolean {
+    return this.state.hasUncheckedCalls || this.state.isPresent;
+  }
+
+  /** Whether a pooler lends the server session to other clients. `undefined`: that would take a test. */
+  get lending(): ReturnType<typeof knownLending> {
+    return this.lease && this.endpoint && knownLending(this.endpoint, this.lease.connection);
+  }
+
+  /** Whether the connection should go back to the pool. */
+  get isWanted(): boolean {
+    return this.isAwaited || !this.stays && (this.#isOutdated || this.pool?.keeps === false);
+  }
+
+  /** Makes a connection that is in use for the client its own. */
+  take(endpoint: HealthEndpoint, lease: Lease): void {
+    if (lease === this.lease || lease.state !== "inUse" || this.#isEnded) return;
+    // A statement went to another server, as after a failover.
+    this.cut();
+    this.endpoint = endpoint;
+    this.#isOutdated = false;
+    this.own(this.#group.session.poolOf(endpoint), lease, this.#client.signal);
+    lease.connection.onNotification ??= this.#notified;
+  }
+
+  /** Takes the connection of the running statement, or an idle one to the primary. */
+  takeAny(): boolean {
+    if (this.#sent !== undefined) this.take(...this.#sent);
+    if (this.lease === undefined) this.#group.session.offerIdle(this);
+    return this.lease !== undefined;
+  }
+
+  /** Implements `client.connect()`. Rejects if the database is unreachable. */
+  async connect(): Promise<void> {
+    // The database has been reached then. The first statement waits instead, within its caller's limits.
+    if (this.#group.session.isPrimaryBusy) return;
+    await this.#group.checkReachable();
+    // Grow the pool to one connection per client, as in `pg`.
+    if (this.#group.connectsEagerly) {
+      await this.#takeEarly(this.#group.session.growTowards(this.#group.usage.clients)).catch(
+        () => {},
+      );
+    }
+  }
+
+  /** Called at a later checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
+  ensureConnection(): Promise<void> | undefined {
+    if (this.lease !== undefined || this.isBusy) return undefined;
+    const availability = this.#group.session.primaryConnection;
+    // Take nothing if the checkout would have to queue for a connection. Also take nothing if a connection is idle, unless
+    // the application is known to read `processID`: another client could take the idle connection first.
+    const isUseful = availability === "new" ||
+      availability === "idle" && this.#group.facts.readsProcessIds;
+    return isUseful && this.#group.connectsEagerly ? this.#takeEarly().catch(() => {}) : undefined;
+  }
+
+  /**
+   * Provides `client.processID`, and pins the client to a connection until it ends. That getter cannot wait, so a checkout
+   * sees to it that one is open. `undefined`: none is available immediately.
+   */
+  claimProcess(): number | undefined {
+    this.#group.facts.readsProcessIds = true;
+    if (this.lease === undefined && !this.state.isNeeded) this.takeAny();
+    const processId = this.lease?.connection.processId;
+    if (processId !== undefined) this.state.sets = this.state.hadState = true;
+    return processId;
+  }
+
+  async #takeEarly(opened?: Promise<void>): Promise<void> {
+    const { session, options: { connectionTimeoutMillis } } = this.#group;
+    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
+    if (opened) await Promise.race([opened, sleep(timeoutMs, undefined, { ref: false })]);
+    if (!session.isIdleInDoubt && this.takeAny()) return;
+    const reservation = await session.reserve({ timeoutMs }), { endpoint, lease } = reservation;
+    if (endpoint && lease && !this.lease && !this.isBusy) this.take(endpoint, lease);
+    await reservation.release(false);
+  }
+
+  async reserve(session: NativeSession, request: ReserveRequest): Promise<Reservation> {
+    this.#takes = "any";
+    this.#group.request?.join(this);
+    const native = this.native("unnamed");
+    const reservation = await session.reserve(request, native, this.#client.written);
+    if (this.#isEnded) void reservation.release(false);
+    this.applied.attach(reservation);
+    reservation.listeners.add(this.#notified);
+    reservation.noticeListeners.add(this.#noticed);
+    void reservation.closed.then((error) => {
+      // A running statement reports the loss itself.
+      if (error === undefined || this.reservation !== reservation || this.isBusy) return;
+      if (!this.state.isNeeded) this.unreserve();
+      else this.#client.lostState(error, toFatalError(reservation.idleFailure, error));
+    });
+    return this.reservation = reservation;
+  }
+
+  /** Ends the reservation. The connection remains the client's, and is reset only when the client gives it up. */
+  unreserve(): void {
+    const { reservation } = this;
+    if (reservation === undefined) return;
+    this.state.needsReset ||= reservation.needsReset;
+    reservation.needsReset = false;
+    this.reservation = undefined;
+    if (!this.lease || !this.applied.isOnSession) this.applied.clear();
+    reservation.connection?.setRef?.(true);
+    void reservation.release(false);
+  }
+
+  /** A statement begins. A client that is never idle gives way to other callers here. `shares`: any connection will do. */
+  begin(mayYield: boolean, shares: boolean): void {
+    if (this.#timer) this.#stopTimer();
+    if (this.reservation?.isLost && !this.state.isNeeded) this.unreserve();
+    this.isBusy = true;
+    if (!mayYield || this.lease?.state !== "idle") return;
+    const isSpare = shares && !this.applied.isOnSession || this.isWanted;
+    if (this.isRetired || isSpare && !this.stays) void this.check(true);
+  }
+
+  /** Announces an ordinary call. Returns whether it may leave or need state of which nothing is known. */
+  expect(needs: SessionNeeds): boolean {
+    const isUnchecked = needs.names.length > 0 || this.state.unchecked.size > 0;
+    this.#takes = isUnchecked || this.possibleLoss
+      ? "socket"
+      : needs.isPlainRead
+      ? undefined
+      : "primary";
+    // In Workers, a request's connection limit grows with each client that joins it.
+    if (this.#takes !== undefined) this.#group.request?.join(this);
+    return isUnchecked;
+  }
+
+  /** What the core needs to run a statement on this connection. */
+  native(
+    protocol: NativeStatement["protocol"],
+    receiver?: NativeStatement["receiver"],
+  ): NativeStatement {
+    const mayShare = !this.lease && !receiver && (this.#takes ?? "primary") === "primary";
+    const owner = mayShare ? undefined : this;
+    return {
+      protocol,
+      receiver,
+      onFailure: this.#client.failed,
+      onSent: this.#onSent,
+      owner,
+      refuseLeak: refuseNativeLeak,
+      timedOut: connectTimeoutError,
+      connectTimeoutMs: +(this.#group.options.connectionTimeoutMillis ?? 0),
+    };
+  }
+
+  readonly #onSent = (endpoint: HealthEndpoint, lease: Lease): Promise<void> | undefined => {
+    const takes = this.#takes, { connection } = lease;
+    if (takes === "any" ? lease !== this.lease : connection.transactionState !== undefined) {
+      this.#sent = endpoint.member.role === "replica" ? undefined : [endpoint, lease];
+      const isTaken = takes === "primary" ? this.#sent && !this.state.isPresent : takes;
+      if (isTaken && lease !== this.lease) this.take(endpoint, lease);
+    }
+    const loss = this.possibleLoss;
+    return loss && connection.usable ? this.#confirmNoLoss(loss, lease) : undefined;
+  };
+
+  /** A statement has ended. Even after a success the connection may be gone, if its end came with the answer. */
+  finish(needs: SessionNeeds, hasSucceeded: boolean): void {
+    if (this.lease !== undefined) this.state.noteRun(needs);
+    else if (this.#sent && this.#takes === "socket") {
+      this.mayHaveLost(needs.names, new Error(LOST));
+      if (hasSucceeded && !this.#isEnded) this.#watching = this.#watchLoss();
+    }
+    this.#sent = this.running = undefined;
+    this.isBusy = false;
+  }
+
+  /** Gives up, between statements, what the client no longer needs. */
+  settle(isReleased: boolean): void {
+    const { state, reservation } = this, group = this.#group;
+    if (isReleased && this.#timer) this.#stopTimer();
+    if (isReleased) this.stays = state.hasDefinedState = false;
+    // Leave one connection for other callers.
+    if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
+    if (reservation === undefined) return this.review();
+    if (isReleased) reservation.setDispensable(true);
+    // The lock is on a session of the pooler, and does not end with the connection.
+    state.locks &&= this.lending !== "lent";
+    if (state.isInTransaction) return;
+    // The end of the reservation would close the connection.
+    state.sets ||= reservation.isTainted && state.unchecked.size > 0;
+    const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
+    if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
+    if (!state.isPresent && !mayBeOpen) return this.unreserve();
+    // The reservation would report it only after the pool has handed the client out again.
+    if (this.lease?.connection.usable === false && state.isPresent) {
+      const error = new Error(LOST);
+      return this.#client.lostState(error, toFatalError(this.lease.connection.endedBy, error));
+    }
+    if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
+      const native = { protocol: "unnamed" } as const;
+      void state.checkResources((text) => reservation.run<RawRow>({ text, params: [], native }))
+        .then(() => this.#client.reconsider());
+    }
+  }
+
+  keeps(because: CloseReason): boolean {
+    const { state, lease, endpoint, running } = this;
+    if (lease === undefined || endpoint === undefined) return false;
+    const { usable, endedBy } = lease.connection;
+    const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
+    const mayRemain = ["idle", "lifetime", "retired", "recovery", "only reads"].includes(because);
+    if (usable && mayRemain && (hasUse || this.isBusy)) {
+      this.#isOutdated ||= because !== "idle" || this.pool?.watch.isPaused?.() === true;
+      return true;
+    }
+    const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
+    if (state.isPresent && !this.reservation) {
+      this.mayHaveLost([], error, fatal);
+      this.#hasLostState = true;
+      this.#client.lostState(error, fatal);
+    } else if (state.unchecked.size > 0 && !this.#isEnded) {
+      this.mayHaveLost([...state.unchecked], error, fatal);
+      // A retry asks by itself, and the question would wake a database that has just gone to sleep.
+      const asks = state.hasUncheckedCalls || !this.isBusy && !endpoint.connector.scalesToZero;
+      if (asks) this.#watching = this.#watchLoss();
+    }
+    // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
+    const isUndone = running?.isPlainRead || this.applied.isOnSession;
+    if (isUndone && running?.names.length) this.mayHaveLost(running.names, error, fatal);
+    this.disown();
+    // Before the next checkout, but after a reservation has reported its own loss.
+    (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
+    return false;
+  }
+
+  override review(): void {
+    super.review();
+    if (this.lease?.state !== "idle") return;
+    this.lease.connection.onNotification = this.#notified;
+    if (this.isBusy || this.#timer !== undefined || !this.isWanted) return;
+    // Not at once: the next `pool.query` may call `lastval()`.
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (this.isWanted) void this.#group.session.keep(this.check(true));
+    }, this.stays ? YIELD_MS : 0);
+  }
+
+  #stopTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Finds out whether the idle connection has state. With `frees`, it goes back to the pool if not. Never rejects. */
+  async check(frees: boolean): Promise<void> {
+    const { pool, state } = this, { session } = this.#group;
+    const lease = state.isPresent ? undefined : pool?.takeIdle(this);
+    if (lease === undefined) return;
+    if (state.unchecked.size > 0) {
+      const effects = await this.#lookUp([...state.unchecked], lease);
+      if (effects !== undefined) state.noteChecked(effects);
+      // The catalog does not show an object that was dropped after its use.
+      state.needsReset ||= !lease.isViaPooler;
+      if (state.holds) await state.checkResources((text) => session.askOver(lease, text));
+    }
+    const isFree = frees && lease === this.lease && !state.isPresent && state.unchecked.size === 0;
+    if (isFree) return await this.#free(lease);
+    pool?.putBack(lease, pool.clock.now());
+    if (state.isPresent) this.#client.reconsider();
+  }
+
+  mayHaveLost(names: readonly string[], error: Error, fatal?: Error): void {
+    // Behind a transaction pooler, no state ends with the connection.
+    if (this.lending === "lent") return;
+    const earlier = this.possibleLoss;
+    this.possibleLoss = {
+      ...earlier ?? { error, fatal },
+      names: [...new Set([...earlier?.names ?? [], ...names])],
+    };
+  }
+
+  /** Precedes a statement on `lease`. Rejects if the statement would run without state that the client had. */
+  async #confirmNoLoss(loss: PossibleLoss, lease: Lease): Promise<void> {
+    if (!this.#hasLostState && !this.#judge(loss, await this.#lookUp(loss.names, lease))) return;
+    throw clientFailure(undefined, loss.error.message, loss.error);
+  }
+
+  /** Resets the connection and returns it to the pool. Never rejects. */
+  end(): Promise<void> | undefined {
+    if (this.isBusy) void this.reservation?.release(true);
+    this.begin(false, false);
+    this.#isEnded = true;
+    const watching = this.state.isNeeded && !this.lease && this.#watching;
+    this.state.sets = this.state.holds = false;
+    this.unreserve();
+    // The end may close the holdfast client, which the question about a lost lock needs.
+    if (watching) return Promise.race([watching, sleep(RETRY_MS, undefined, { ref: false })]);
+    return this.lease && this.#group.session.keep(this.#freeWhenIdle());
+  }
+
+  async #freeWhenIdle(): Promise<void> {
+    while (this.lease !== undefined) {
+      const lease = this.pool?.takeIdle(this);
+      if (this.lease !== undefined) await (lease ? this.#free(lease) : this.returned());
+    }
+  }
+
+  protected override disown(): void {
+    if (this.lease !== undefined) this.lease.connection.onNotification = undefined;
+    // A reservation applies the settings to its next connection.
+    if (this.reservation === undefined) this.applied.clear();
+    this.state.forgetSession();
+    super.disown();
+  }
+
+  /** Tells the client of a lost lock or channel, which no later statement may be there to report. */
+  async #watchLoss(): Promise<void> {
+    const { session, catalog } = this.#group, { possibleLoss: loss, isBusy } = this;
+    await sleep(0, undefined, { ref: false });
+    while (loss && this.possibleLoss && !session.client.closed) {
+      const effects = await catalog.lookUp(loss.names);
+      // During a statement the cause may be a timeout, for which other state raises no `error` event.
+      if (!isBusy || effects?.locks) this.#judge(loss, effects);
+      if (effects !== undefined) return;
+      await sleep(RETRY_MS, undefined, { ref: false });
+    }
+  }
+
+  /** Returns whether state was lost. */
+  #judge(loss: PossibleLoss, effects: HiddenEffects | undefined): boolean {
+    if (effects === undefined) return false;
+    if (!hasEffects(effects)) {
+      if (this.possibleLoss === loss) this.possibleLoss = undefined;
+      return false;
+    }
+    this.state.locks ||= effects.locks;
+    this.#client.lostState(loss.error, loss.fatal);
+    return true;
+  }
+
+  /** `undefined`: the connection broke. */
+  async #lookUp(names: readonly string[], lease: Lease): Promise<HiddenEffects | undefined> {
+    const { session, catalog } = this.#group;
+    return await catalog.lookUp(names, async (text) => (await session.askOver(lease, text)).rows) ??
+      (lease.connection.usable ? IN_DOUBT : undefined);
+  }
+
+  #free(lease: Lease): Promise<void> {
+    const { needsReset, hadState, unchecked } = this.state;
+    const mayHaveState = hadState || unchecked.size > 0;
+    const mayHaveSet = hadState || this.applied.isOnSession;
+    // Behind a pooler a reset might reach the server session of another client, and end its locks.
+    const how = mayHaveState && lease.isViaPooler && this.lending !== "kept"
+      ? "close"
+      : mayHaveSet
+      ? "discard"
+      : needsReset || mayHaveState
+      ? "reset"
+      : "reuse";
+    return this.giveBack(how, this.#group.session.bound);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Converts errors to the form that `pg` throws, because libraries inspect the class, `code` and other fields.
+ *
+ * @module
+ */
+
+import { constants } from "node:os";
+import pg from "pg";
+import {
+  type ErrorFacts,
+  type HoldfastError,
+  isHoldfastError,
+  type QueryError,
+  UnavailableError,
+} from "../../../src/errors.ts";
+import type { Failure, ServerReport } from "../../../src/model/failure.ts";
+
+/** The exact message of `pg` for a lost connection, because libraries match on it. */
+export const LOST = "Connection terminated unexpectedly";
+
+/**
+ * Converts a holdfast error with an SQLSTATE or a network code to the equivalent `pg` error, with the original as its
+ * `cause`. Other errors are returned unchanged.
+ *
+ * @param failures the server's reports, including the values that were redacted from the holdfast error
+ */
+export function toPgError(
+  error: unknown,
+  failures: readonly Failure[] = [],
+  redacts = false,
+): Error {
+  if (!isHoldfastError(error)) return error instanceof Error ? error : new Error(String(error));
+  if (error.sqlState === undefined) {
+    return error.networkCode === undefined ? error : systemError(error, error.networkCode);
+  }
+  const reported = failures.findLast(({ code }) => code === error.sqlState);
+  const isUnredacted = reported !== undefined && !redacts;
+  const report = isUnredacted ? reported.report : { ...reported?.report, ...redactedReport(error) };
+  const message = isUnredacted ? reported.message : (queryErrorIn(error) ?? error).message;
+  return databaseError(message, error.sqlState, report, error);
+}
+
+/** Returns the error with which the server ended an idle session, or `undefined` if the server sent no error. */
+export function toFatalError(failure: Failure | undefined, cause: Error): Error | undefined {
+  if (failure?.origin !== "server") return undefined;
+  return databaseError(failure.message, failure.code, failure.report, cause);
+}
+
+function databaseError(
+  message: string,
+  code: string | undefined,
+  report: PartialServerReport | undefined,
+  cause: Error,
+): Error {
+  const error = new pg.DatabaseError(message, message.length, "error");
+  return Object.assign(error, fieldsOf({ severity: "ERROR", ...report }, code), { cause });
+}
+
+/** The fields of an error or a notice, as `pg` names and orders them. */
+export function fieldsOf(report: PartialServerReport, code: string | undefined): object {
+  const { severity, detail, hint, internalQuery, where, schema, table, column } = report;
+  return {
+    severity,
+    code,
+    detail,
+    hint,
+    position: report.position?.toString(),
+    internalPosition: report.internalPosition?.toString(),
+    internalQuery,
+    where,
+    schema,
+    table,
+    column,
+    dataType: report.dataType,
+    constraint: report.constraint,
+    file: report.file,
+    line: report.line?.toString(),
+    routine: report.routine,
+  };
+}
+
+export function isUsageError(error: unknown): boolean {
+  return isHoldfastError(error) && error.code === "USAGE";
+}
+
+export function isTimeout(error: unknown): error is HoldfastError {
+  return isHoldfastError(error) && error.kind === "timeout";
+}
+
+type PartialServerReport = {
+  readonly [Name in keyof ServerReport]?: ServerReport[Name] | undefined;
+};
+
+/** Returns the `QueryError` that holds the server's message: either the error itself or its cause. */
+function queryErrorIn(error: HoldfastError): QueryError | undefined {
+  return [error, error.cause].find((one): one is QueryError =>
+    isHoldfastError(one) && one.code === "QUERY"
+  );
+}
+
+function redactedReport(error: HoldfastError): PartialServerReport {
+  const { severity = "ERROR", where, routine } = error;
+  const { detail, hint, position, schema, table, column, constraint } = queryErrorIn(error) ?? {};
+  const names = { schema, table, column, constraint };
+  return { severity, detail, hint, position, where, routine, ...names, internalQuery: undefined };
+}
+
+/** Maps the network codes that connectors define to the equivalent system error codes. */
+const SYSTEM_CODES: ReadonlyMap<string, string> = new Map([
+  ["CONNECTION_CLOSED", "ECONNRESET"],
+  ["CONNECTION_DESTROYED", "ECONNRESET"],
+  ["CONNECT_TIMEOUT", "ETIMEDOUT"],
+]);
+
+/** Creates an error shaped like a Node socket error. Prisma's adapter requires `code`, `errno` and `syscall`. */
+function systemError(error: HoldfastError, networkCode: string): Error {
+  const code = SYSTEM_CODES.get(networkCode) ?? networkCode;
+  const number = (constants.errno as Readonly<Record<string, number | undefined>>)[code];
+  return Object.assign(new Error(error.message, { cause: error }), {
+    code,
+    ...(number === undefined ? undefined : { errno: -number }),
+    syscall: error.attempts === 0 || code === "ECONNREFUSED" ? "connect" : "read",
+  });
+}
+
+/** The end of `connectionTimeoutMillis`: with the words of `pg`, and the code of the last failure. */
+export function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
+  return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
+    ...cause,
+    cause,
+    kind: "unavailable",
+    networkCode: cause.networkCode ?? "CONNECT_TIMEOUT",
+  });
+}

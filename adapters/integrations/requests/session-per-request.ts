@@ -1,0 +1,296 @@
+/**
+ * `sessionPerRequest` and `sessionMiddleware` give each request a session of its own.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../../src/errors.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
+import { checkedOptions, type SessionOptions } from "../../../src/options/call.ts";
+import { SESSION_KEYS } from "../../../src/options/generated/keys.ts";
+import { Inspector } from "../../../src/ports/inspector.ts";
+import type { Session } from "../../../src/session.ts";
+import { readIn } from "../../../src/sessions/lazy-result.ts";
+import {
+  type BookmarkCarrier,
+  bookmarkSoon,
+  carriedBy,
+  headerFor,
+  type ResponseHeader,
+} from "./bookmark-carrier.ts";
+import { dropsBookmark, isThrownResponse, warnOfDroppedBookmark } from "./dropped-bookmark.ts";
+import { contextIn, headersOf, isPlainResponse, responseWith, withHeader } from "./exchange.ts";
+import {
+  type Exchange,
+  exchangeOf,
+  isFastifyHook,
+  respond,
+  runFastifyHook,
+  runFastifyRoute,
+} from "./frameworks.ts";
+import { h3EventIn, runH3Handler } from "./h3.ts";
+import { withBodyIn } from "./lazy-body.ts";
+import { addHeaderTo } from "./node-response.ts";
+import {
+  hasSettings,
+  refuseRequest,
+  type RequestSettings,
+  settingsOf,
+} from "./request-settings.ts";
+import { inRequest } from "./same-request.ts";
+
+/**
+ * The options of {@link sessionPerRequest}: the defaults of each request's session, and how to carry the session's
+ * bookmark (its read-your-writes token).
+ */
+export interface SessionPerRequestOptions extends
+  // deno-lint-ignore no-explicit-any
+  RequestSettings<any[]>, // oxlint-disable-line typescript/no-explicit-any -- handler arguments vary
+  Pick<SessionOptions, "readPreference" | "timeoutMs" | "exactlyOnce" | "waitUntil"> {
+  /**
+   * How to carry the bookmark that lets a caller's next request read this request's writes. `"cookie"`, for browsers,
+   * sets the cookie `__Host-holdfast-bookmark` (`HttpOnly`, `Secure`, `SameSite=Lax`). `"header"` sets the response
+   * header `holdfast-bookmark`, which the caller must send back. With `"none"`, the next request may read from a
+   * replica that does not have the writes yet.
+   * @default {"none"}
+   */
+  readonly bookmark?: "cookie" | "header" | "none";
+}
+
+type AnyHandler = (this: unknown, ...args: unknown[]) => unknown;
+
+/** The handlers that a Worker may export. */
+const HANDLERS = ["fetch", "scheduled", "queue", "email", "tail"];
+
+/**
+ * Wraps an Express application so that each request runs in its own session, as with `db.withSession`. Queries through
+ * `db`, or through an ORM that uses `db`, see the request's earlier writes. Set `options.bookmark` to extend this to
+ * the caller's later requests. Pass the returned listener to `http.createServer`.
+ *
+ * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` or `app` is invalid
+ */
+export function sessionPerRequest(
+  db: Holdfast,
+  app: ((...args: never[]) => unknown) & { listen(...args: never[]): unknown },
+  options?: SessionPerRequestOptions,
+): (request: unknown, response: unknown) => Promise<void>;
+/**
+ * Wraps a handler for the Fetch API, `node:http` or AWS Lambda so that each request runs in its own session, as with
+ * `db.withSession`. Queries through `db`, or through an ORM that uses `db`, see the request's earlier writes. Set
+ * `options.bookmark` to extend this to the caller's later requests.
+ *
+ * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` or `handler` is invalid
+ *
+ * @example
+ * ```ts
+ * import { sessionPerRequest } from "holdfast";
+ * import { connect } from "holdfast/postgres";
+ *
+ * const db = connect("postgres://app:secret@db-a/shop");
+ * const handler = sessionPerRequest(db, async (_request: Request) => {
+ *   return Response.json((await db.query("select 1 as one")).rows);
+ * }, { bookmark: "cookie" });
+ * console.log(await (await handler(new Request("https://shop.example/"))).json()); // → [ { one: 1 } ]
+ * ```
+ */
+export function sessionPerRequest<Args extends unknown[] = [request: Request], Result = unknown>(
+  db: Holdfast,
+  handler: (...args: Args) => Result,
+  options?: SessionPerRequestOptions,
+): (...args: Args) => Promise<Awaited<Result>>;
+/**
+ * Wraps a Worker's default export so that each call of `fetch`, `scheduled`, `queue`, `email` or `tail` runs in its own
+ * session, as with `db.withSession`. Queries through `db`, or through an ORM that uses `db`, see the call's earlier
+ * writes. Set `options.bookmark` to extend this to an HTTP caller's later requests.
+ *
+ * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` is invalid or no handler is found
+ */
+export function sessionPerRequest<Handlers extends object>(
+  db: Holdfast,
+  handlers: Handlers,
+  options?: SessionPerRequestOptions,
+): Handlers;
+export function sessionPerRequest(
+  db: Holdfast,
+  handler: object,
+  options: SessionPerRequestOptions = {},
+): object {
+  if (typeof db?.withSession !== "function") throw new UsageError(USAGE);
+  checkOptions(options);
+  const wrap = (inner: AnyHandler, self?: object): AnyHandler => {
+    const wrapper = { hasSettings: hasSettings(options) };
+    const wrapped: AnyHandler = function (...args) {
+      const exchange = exchangeOf(args);
+      const isHook = isFastifyHook(exchange, args);
+      const { reply } = exchange;
+      const isRoute = reply !== undefined && reply.server === this;
+      exchange.ownsRequest = isRoute || typeof args.at(-1) === "function";
+      const call = (given: unknown[]): unknown => inner.apply(self ?? this, given);
+      const run = async (): Promise<unknown> => {
+        if (isHook) return await runFastifyHook(call, args);
+        const result = isRoute ? runFastifyRoute(() => call(args), reply) : call(args);
+        // An Express application returns at once.
+        exchange.ownsRequest ||= !(result instanceof Promise);
+        return await result;
+      };
+      const handled = inRequest(
+        db,
+        wrapper,
+        exchange,
+        (adopt) => handle(db, options, { args, exchange, adopt }, run),
+      );
+      // Fastify continues at `done()`, and a second time if the hook's promise resolves (its `hookRunnerGenerator`).
+      return isHook ? handled.then(() => new Promise(() => {})) : handled;
+    };
+    // Deno passes only as many arguments as a handler declares, and reading the cookie requires the request argument.
+    return Object.defineProperty(wrapped, "length", { value: Math.max(1, inner.length) });
+  };
+  if (typeof handler === "function" && !isClass(handler)) return wrap(handler as AnyHandler);
+  const given = (handler ?? {}) as Record<string, unknown>;
+  const names = HANDLERS.filter((name) => typeof given[name] === "function");
+  if (names.length === 0) throw new UsageError(USAGE);
+  const wrapped = names.map((name) => [name, wrap(given[name] as AnyHandler, handler)] as const);
+  return { ...handler, ...Object.fromEntries(wrapped) };
+}
+
+/**
+ * Middleware for Hono, Express, Koa and NestJS, and a hook for Fastify, that runs the rest of each request in its own
+ * session, as {@link sessionPerRequest} does. The functions `role` and `settings` get the framework's request or context.
+ *
+ * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` is invalid
+ */
+export function sessionMiddleware(
+  db: Holdfast,
+  options?: SessionPerRequestOptions,
+): (...args: unknown[]) => Promise<void> {
+  if (typeof db?.withSession !== "function") {
+    throw new UsageError(
+      "sessionMiddleware needs a client: app.use(sessionMiddleware(db, options))",
+    );
+  }
+  return sessionPerRequest(db, async (...args: unknown[]) => {
+    await (args.at(-1) as () => unknown)();
+  }, options);
+}
+
+const USAGE =
+  "sessionPerRequest(db, handler) takes a client, and a function or an object with fetch(). " +
+  "In a method of a class use db.withSession(() => …, { ctx: this.ctx })";
+
+function isClass(handler: object): boolean {
+  return Object.getOwnPropertyDescriptor(handler, "prototype")?.writable === false;
+}
+
+function checkOptions({ bookmark = "none", ...defaults }: SessionPerRequestOptions): void {
+  const inspector = new Inspector();
+  inspector.word("options.bookmark", bookmark, ["cookie", "header", "none"]);
+  inspector.finish();
+  checkedOptions(
+    defaults as SessionOptions,
+    SESSION_KEYS.filter((key) => key !== "ctx" && key !== "signal"),
+  );
+}
+
+/** One call of a wrapped handler. */
+interface Invocation {
+  readonly args: unknown[];
+  readonly exchange: Exchange;
+  readonly adopt: (opened: Session) => Session;
+}
+
+async function handle(
+  db: Holdfast,
+  { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
+  { args, exchange, adopt }: Invocation,
+  handler: () => Promise<unknown>,
+): Promise<unknown> {
+  const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
+  const headerOf = carrier === "none" ? undefined : headersOf(exchange.request);
+  const carried = headerOf && carriedBy(headerOf, carrier);
+  let session: Session;
+  try {
+    const chosen = hasSettings(defaults) ? await settingsOf(db, defaults, args) : undefined;
+    // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
+    const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
+    session = adopt(db.requestSession(options, carried));
+  } catch (error) {
+    if (!hasSettings(defaults)) throw error;
+    return await refuseRequest(error, exchange, args);
+  }
+  const { incoming, response, hono, koa } = exchange;
+  const run = db.scoped().keeping(session);
+  const header = () => headerOf && headerOfSession(session, carrier, carried);
+  // Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header.
+  const bookmarks = carrier === "none" ? undefined : session.internals.bookmarks;
+  const isOutermost = bookmarks?.isCarried === false;
+  if (isOutermost && headerOf) bookmarks.isCarried = true;
+  const onMissed = (): void => {
+    if (isOutermost && session.hasWritten) warnOfDroppedBookmark(db);
+  };
+  if (response !== undefined) {
+    if (exchange.ownsRequest === true || incoming === args[0]) emitIn(db, session, incoming);
+    if (run !== undefined) emitIn(db, session, response);
+    if (headerOf !== undefined) addHeaderTo(response, header, onMissed);
+  }
+  const h3 = headerOf && h3EventIn(args);
+  let result: unknown;
+  try {
+    result = await db.runIn(
+      session,
+      h3 ? () => runH3Handler(handler, h3, header, onMissed) : handler,
+    );
+  } catch (thrown) {
+    if (response !== undefined) throw thrown;
+    if (headerOf && isPlainResponse(thrown)) {
+      const added = await header();
+      // oxlint-disable-next-line typescript/only-throw-error -- as the handler did
+      throw added ? responseWith(thrown, added) : thrown;
+    }
+    if (isThrownResponse(thrown)) onMissed();
+    throw thrown;
+  } finally {
+    if (isOutermost && response === undefined) bookmarks.isCarried = false;
+  }
+  // The middleware of Hono and Koa leaves the response in the context.
+  const isInContext = hono?.finalized === true && (result === undefined || result === hono);
+  if (isInContext) result = hono.res;
+  if (run !== undefined) {
+    readIn(run, koa?.body);
+    result = withBodyIn(run, result);
+  }
+  if (bookmarks?.own.hasWritten && (response ?? h3) === undefined) {
+    if (dropsBookmark(result, exchange.request, args)) onMissed();
+    const added = await header();
+    if (added !== undefined) result = withHeader(result, added, args);
+  }
+  if (isInContext) respond(hono, result as Response);
+  return result;
+}
+
+/**
+ * Fetches the bookmark header. Returns `undefined` immediately if the request wrote nothing and so has no new bookmark.
+ */
+function headerOfSession(
+  session: Session,
+  carrier: BookmarkCarrier,
+  carried: string | undefined,
+): Promise<ResponseHeader | undefined> | undefined {
+  if (!session.hasWritten) return undefined;
+  return bookmarkSoon(session).then((bookmark) =>
+    bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried)
+  );
+}
+
+const SESSIONS: unique symbol = Symbol("holdfast.sessions");
+
+/**
+ * Runs the event listeners of a `node:http` request or response inside `session`. These events come from the socket,
+ * outside the handler's asynchronous context. With nested `sessionPerRequest` wrappers the innermost session is used,
+ * because it inherits the settings of the outer sessions.
+ */
+function emitIn(db: Holdfast, session: Session, target: unknown): void {
+  const emitter = target as { emit: AnyHandler; [SESSIONS]?: Map<Holdfast, Session> };
+  const { emit } = emitter;
+  const sessions = (emitter[SESSIONS] ??= new Map<Holdfast, Session>()).set(db, session);
+  emitter.emit = (...args) => db.runIn(sessions.get(db) ?? session, () => emit.apply(target, args));
+}

@@ -1,0 +1,86 @@
+/**
+ * The values of `holdfast/remote` on PostgreSQL, on the server's side. Only the server learns the types of parameters, so
+ * it encodes them as a direct client does. The serializers of the server's own client do not apply.
+ *
+ * Programs rely on one difference: a valid input text of JSON, of `bytea` or of a day is read so.
+ *
+ * @module
+ */
+
+import { jsonOf } from "../../../src/model/values/parameter-rule.ts";
+import type { ValueFormat } from "../../../src/model/result.ts";
+import { writeArray } from "../postgres/types/arrays.ts";
+import { dateText } from "../postgres/types/date-texts.ts";
+import {
+  BYTEA,
+  DATE_TYPES,
+  delimiterOf,
+  ELEMENT_TYPES,
+  isJson,
+  TIMESTAMPTZ,
+} from "../postgres/types/type-oids.ts";
+import { hexOf, parameterText } from "../postgres/types/value-text.ts";
+import { packColumn } from "../../../src/model/values/packed-column.ts";
+import { bytesOfHex, isHexText } from "../web/hex.ts";
+import { parseJson } from "../web/exact-json.ts";
+
+/** A text with what a JSON column gets instead. */
+type TextWithDocument = string & { readonly document: string };
+
+/** The format of a request with `typed`. */
+export const TYPED_FORMAT: ValueFormat = {
+  name: "typed",
+  encode(value, type) {
+    if (value instanceof Uint8Array) return type === BYTEA ? hexOf(value) : undefined;
+    if (!Array.isArray(value)) return value === null ? undefined : inputText(value, type);
+    const element = ELEMENT_TYPES.get(type);
+    if (element === undefined) return isJson(type) ? JSON.stringify(value) : undefined;
+    return writeArray(value, (one) => inputText(one, element), delimiterOf(element));
+  },
+};
+
+/** The value of a `TypedParameter`. Throws if it is malformed. */
+export function readTyped(given: unknown): unknown {
+  if (!Array.isArray(given)) return given;
+  const [kind, content, document] = given as unknown[];
+  if (kind === "column" && Array.isArray(content)) return packColumn(content.map(readTyped));
+  if (kind === "bytes" && isHexText(content)) return bytesOfHex(content);
+  if (typeof content === "string") {
+    if (kind === "array") {
+      const value: unknown = JSON.parse(content);
+      if (typeof value !== "string" || typeof document !== "string") return value;
+      // To everything but `inputText` this is the text.
+      return Object.assign(new String(value), { document });
+    }
+    // Parsing takes more than linear time, and only 64 bits have a type of their own.
+    if (kind === "bigint") return content.length > 20 ? content : BigInt(content);
+    if (kind === "date") return new Date(content);
+    if (kind === "number") return Number(content);
+  }
+  throw new TypeError("It is no typed parameter");
+}
+
+/** A number such as 20260131, which PostgreSQL reads as a day. Other numbers are milliseconds. */
+const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
+
+function inputText(value: unknown, type: number): string {
+  if (value instanceof String) {
+    return isJson(type) ? (value as TextWithDocument).document : inputText(String(value), type);
+  }
+  if (typeof value === "number" && DAY.test(`${value}`)) return `${value}`;
+  if (isJson(type) && !isJsonText(value)) return jsonOf(value);
+  return String(parameterText(DATE_TYPES.includes(type) ? asDate(value, type) : value));
+}
+
+/** As the driver's codec, for the values that `readTyped` returns. */
+function asDate(value: unknown, type: number): Date | string {
+  if (value instanceof Date) return value;
+  if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
+  if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
+  return Math.abs(value) === Infinity ? String(value) : new Date(value);
+}
+
+/** Whether a value is a string that holds a JSON document. */
+function isJsonText(value: unknown): boolean {
+  return typeof value === "string" && parseJson(value) !== undefined;
+}

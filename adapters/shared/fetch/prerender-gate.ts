@@ -1,0 +1,33 @@
+/**
+ * With `cacheComponents`, Next.js leaves an uncached `fetch` pending until the prerender ends (its `patch-fetch.ts`). The
+ * prerender waits for the page's `"use cache"` functions, which would wait for the pool's places of those requests.
+ *
+ * @module
+ */
+
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Connector } from "../../../src/ports/connector.ts";
+import { mayPrerender } from "../runtimes/prerender.ts";
+import { uncached } from "../web/uncached.ts";
+import { frameworkSignal } from "./framework-signal.ts";
+
+/** Next.js puts the `AsyncLocalStorage` of the current render on its `fetch`. */
+interface NextFetch {
+  __nextGetStaticStore?(): {
+    getStore(): { readonly cacheComponentsEnabled?: boolean } | undefined;
+  };
+}
+
+/** The `gate` of an HTTP connector, under Next.js. */
+export function prerenderGate(): Pick<Connector, "gate"> {
+  return mayPrerender() ? { gate: { isNeeded: hasCacheComponents, pass: fetchNothing } } : {};
+}
+
+function hasCacheComponents(): boolean {
+  return (fetch as NextFetch).__nextGetStaticStore?.().getStore()?.cacheComponentsEnabled === true;
+}
+
+/** Next.js treats this request like a statement's, but it needs no network. */
+function fetchNothing(): Promise<Failure | undefined> {
+  return fetch("data:,", uncached()).then(() => undefined, frameworkSignal);
+}

@@ -1,0 +1,58 @@
+/**
+ * Encodes a statement for a connector that does not learn parameter types. Only the text shows what a value is for.
+ *
+ * @module
+ */
+
+import { isPackedColumn } from "../../../../src/model/values/packed-column.ts";
+import { jsonOf } from "../../../../src/model/values/parameter-rule.ts";
+import type { UntypedEncoder } from "../types/untyped-parameters.ts";
+import { bytesIn } from "../types/value-text.ts";
+import { withListChecks } from "./in-lists.ts";
+import { tokenize } from "../../../../src/statement/lexer.ts";
+import { wordOf } from "../../../../src/statement/span.ts";
+
+/** Throws a `TypeError` or a `RangeError` for a value that cannot be encoded. */
+export function untypedStatement(
+  text: string,
+  params: readonly unknown[],
+  encode: UntypedEncoder,
+): { readonly text: string; readonly params: (string | null)[] } {
+  const json = params.some(Array.isArray) ? jsonParameters(text) : undefined;
+  // Where the statement shows that it wants no `bytea`, a typed array is its numbers: `'[' || $1 || ']'`, `$1::cube`.
+  const isNumbers = (value: unknown, i: number): boolean =>
+    ArrayBuffer.isView(value) && bytesIn(value) === undefined &&
+    new RegExp(`\\$${i + 1}\\s*(?:::\\s*(?:text|varchar|point|cube)\\b|\\|\\|\\s*')`, "i").test(
+      text,
+    );
+  const textOf = (value: unknown, i: number): string | null => {
+    if (json?.has(i) === true && Array.isArray(value) && !isPackedColumn(value)) {
+      return jsonOf(value);
+    }
+    return isNumbers(value, i) ? String(value) : encode(value);
+  };
+  return { text: withListChecks(text, params), params: params.map(textOf) };
+}
+
+/** The indexes of the parameters that are cast to `json` or `jsonb`, which would read an empty array's `{}` as an object. */
+export function jsonParameters(text: string): ReadonlySet<number> {
+  const found = new Set<number>();
+  if (!/\bjsonb?\b/i.test(text)) return found;
+  const words = tokenize(text, "postgres").tokens
+    .map((token) => /^jsonb?$/.test(token.text) ? token.text : wordOf(token))
+    .join(" ").replace(IN_PARENTHESES, " $1");
+  for (const [, short, long] of words.matchAll(JSON_CAST)) found.add(Number(short ?? long) - 1);
+  return found;
+}
+
+/** Returns a test for whether the parameter with an index occurs only once. In doubt it says no. */
+export function usedOnce(text: string): (index: number) => boolean {
+  const isOnce = new Map<string, boolean>();
+  for (const [name] of text.matchAll(/\$\d+/g)) isOnce.set(name, !isOnce.has(name));
+  return (index) => isOnce.get(`$${index + 1}`) === true;
+}
+
+/** A parameter in parentheses that are not those of a call. */
+const IN_PARENTHESES = /(?<=[(,=<>|]|\bselect) \( (\$\d+) \)/g;
+const JSON_CAST =
+  / (?:\$(\d+) ::|cast \( \$(\d+) as) (?:pg_catalog \. )?jsonb?(?!\S| [.[]| array\b)/g;

@@ -1,0 +1,182 @@
+/**
+ * The codecs of PostgreSQL's built-in types. Types without a codec, such as numeric and int8, are strings.
+ *
+ * @module
+ */
+
+import { hasMethod, jsonOf, kindOf } from "../../../../src/model/values/parameter-rule.ts";
+import { parseDocument } from "../../web/exact-json.ts";
+import { readArray, writeArray } from "./arrays.ts";
+import { isoText, type OutputSettings } from "./date-styles.ts";
+import { dateText } from "./date-texts.ts";
+import { readDate, readInstant, readUtc } from "./dates.ts";
+import { type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import {
+  BOOL,
+  BYTEA,
+  DATE_TYPES,
+  delimiterOf,
+  ELEMENT_TYPES,
+  JSON_TYPE,
+  JSONB,
+  NUMBER_TYPES,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+} from "./type-oids.ts";
+import { coerced, type Encoder, knownText, parameterText, withToPostgres } from "./value-text.ts";
+import { bytesOfHex } from "../../web/hex.ts";
+
+/** Decodes and encodes the values of one type. It is never called for NULL. */
+export interface Codec {
+  /** If absent, the server's text is returned unchanged. */
+  readonly decodeText?: ((text: string) => unknown) | undefined;
+  /** If absent, the value is encoded by its JavaScript type (`value-text.ts`). */
+  readonly encode?: Encoder | undefined;
+}
+
+/** Text decoders by type OID. */
+export type Decoders = Readonly<Record<number, Codec["decodeText"]>>;
+
+const numberText = withToPostgres((value) => coerced("" + (value as string)));
+const ownText = withToPostgres(jsonOf);
+const NUMBER: Codec = {
+  decodeText: Number,
+  encode: (value) => typeof value === "object" ? numberText(value) : "" + (value as string),
+};
+const DOCUMENT: Codec = { decodeText: parseDocument, encode: documentText };
+
+/**
+ * `toPostgres()` is usually meant for another type, and returns `(1,2)` or `12.50`. It counts only if it returns NULL, a JSON
+ * object or array, or a scalar that is all that the object holds.
+ */
+export function documentText(value: unknown): string | null {
+  if (!hasMethod(value, "toPostgres") || hasMethod(value, "toJSON")) return jsonOf(value);
+  const text = ownText(value);
+  try {
+    const parsed: unknown = JSON.parse(text ?? "null");
+    const isHeld = (field: unknown): boolean =>
+      typeof field === "function" || [text, parsed].includes(String(field));
+    if (typeof parsed === "object" || Object.values(value).every(isHeld)) return text;
+  } catch {
+    // The text is no JSON.
+  }
+  return jsonOf(value);
+}
+
+/**
+ * The codecs by type OID (`pg_type.dat`). These date codecs do not know the session's `DateStyle` and `TimeZone`, and
+ * throw for a date that is ambiguous without those settings.
+ */
+export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
+  [BOOL, {
+    decodeText: (text) => text === "t",
+    encode: (value) => value === true ? "t" : value === false ? "f" : parameterText(value),
+  }],
+  ...NUMBER_TYPES.map((type) => [type, NUMBER] as const),
+  [JSON_TYPE, DOCUMENT],
+  [JSONB, DOCUMENT],
+  ...dateCodecs(undefined),
+]);
+
+/** The codecs of date, timestamp and timestamptz. A number is milliseconds since 1970. */
+export function dateCodecs(
+  settings: OutputSettings | undefined,
+  zone?: TimestampZone,
+): (readonly [number, Codec])[] {
+  return DATE_TYPES.map((type) => {
+    const read = zone === "local" ? readDate : zone && type === TIMESTAMP ? readUtc : readInstant;
+    const encode: Encoder = withToPostgres((given) => {
+      if (given instanceof Date) return writeIn(zone, given);
+      const value = typeof given === "object" ? timeOf(given) : given;
+      if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
+      if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
+      return Math.abs(value) === Infinity ? String(value) : writeIn(zone, new Date(value));
+    });
+    return [type, { decodeText: (text) => read(isoText(text, settings)), encode }];
+  });
+}
+
+/** The milliseconds or the text of an object of a date library. */
+function timeOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length === 1 ? timeOf(value[0]) : undefined;
+  // PostgreSQL does not read annotations such as `[Europe/Berlin]`. The offset before them gives the instant.
+  if (kindOf(value).startsWith("Temporal.")) return String(value).replace(/\[.*/, "");
+  if (!hasMethod(value, "valueOf")) return value;
+  const convert = Reflect.get(value, Symbol.toPrimitive) as ((hint: string) => unknown) | undefined;
+  const time = convert && kindOf(value) !== "Date"
+    ? convert.call(value, "default")
+    : value.valueOf();
+  return typeof time === "object" ? coerced(`${value as unknown as string}`) : time;
+}
+
+/** The decoders that the option `timestamp` replaces. */
+export function zoneDecoders(zone: TimestampZone): Decoders {
+  return Object.fromEntries(
+    dateCodecs(undefined, zone).map(([type, { decodeText }]) => [type, decodeText]),
+  );
+}
+
+/** The codec of an array, from that of its elements. */
+export function arrayCodec(element: number, { decodeText, encode = knownText }: Codec = {}): Codec {
+  const delimiter = delimiterOf(element);
+  const writesDigits = encode === NUMBER.encode || encode === knownText;
+  return {
+    decodeText: (text) => readArray(text, decodeText, delimiter),
+    encode: withToPostgres((value) => {
+      if (!Array.isArray(value)) return coerced(String(value));
+      // A fast path for arrays of numbers, such as lists of keys.
+      if (writesDigits && value.length > 0 && value.findIndex(isNoNumber) < 0) {
+        return `{"${value.join(`"${delimiter}"`)}"}`;
+      }
+      return writeArray(value, encode, delimiter);
+    }),
+  };
+}
+
+function isNoNumber(value: unknown): boolean {
+  return typeof value !== "number";
+}
+
+/**
+ * The built-in decoders overridden by `replaced`, plus array decoders for the element types that `hasArray` accepts.
+ */
+export function decodersWith(
+  replaced: Decoders,
+  hasArray: (element: number) => boolean = () => true,
+): Decoders {
+  const all: Record<number, Codec["decodeText"]> = {
+    [BYTEA]: (text) =>
+      readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer ?? PLAIN_BYTES),
+    ...replaced,
+  };
+  for (const [type, { decodeText }] of BUILT_IN) all[type] ??= decodeText;
+  for (const [array, element] of ELEMENT_TYPES) {
+    if (hasArray(element)) {
+      all[array] = arrayCodec(element, { decodeText: all[element] }).decodeText;
+    }
+  }
+  return all;
+}
+
+/** The part of the `Buffer` class that is used here. */
+export interface BufferClass {
+  from(text: string, encoding: "hex" | "latin1"): Uint8Array;
+}
+
+/** Decodes both `bytea_output` formats: hex (`\x00ff`), and escape (`a\000\\`), which never begins with `\x`. */
+export function readBytea(text: string, buffer: BufferClass): Uint8Array {
+  if (text.startsWith("\\x")) return buffer.from(text.slice(2), "hex");
+  const bytes = text.replace(
+    /\\(?:\\|([0-3][0-7]{2}))/g,
+    (_, octal?: string) => octal === undefined ? "\\" : String.fromCharCode(parseInt(octal, 8)),
+  );
+  return buffer.from(bytes, "latin1");
+}
+
+/** For a runtime without `Buffer`. */
+const PLAIN_BYTES: BufferClass = {
+  from: (text, encoding) =>
+    encoding === "hex"
+      ? bytesOfHex(`\\x${text}`)
+      : Uint8Array.from(text, (byte) => byte.charCodeAt(0)),
+};

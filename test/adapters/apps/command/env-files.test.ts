@@ -1,0 +1,91 @@
+/** `.env` files, as people save them. */
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { EnvFiles } from "../../../../adapters/apps/command/env-files.ts";
+import { freePort } from "../../../support/cluster/place.ts";
+import { served, start } from "./process.ts";
+
+function folderWith(files: Record<string, string | Buffer>): string {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-env-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  return folder;
+}
+
+const valueIn = (text: string | Buffer) =>
+  new EnvFiles(folderWith({ ".env": text })).get("DB")?.value;
+
+test.each([
+  ["\uFEFFDB=a?b=c \r\nX=1\r\n", "a?b=c"],
+  [Buffer.from("\uFEFFDB=é\r\n", "utf16le"), "é"],
+  ['  export DB = "a # b" # comment', "a # b"],
+  ["DB=a#b # comment", "a#b"],
+  ["DB=old\nDB=new\n# DB=comment", "new"],
+  ['DB=a\nKEY="first\nDB=inside\n"', "a"],
+  ["DB=\nX=1", undefined],
+  ["DB=${DB_A}:$DB_A:${DB_B:-5432}\nDB_A=a", "a:a:5432"],
+  ["DB_A=a\nDB='${DB_A}'", "${DB_A}"],
+  ["DB_A=a\nDB=pa$$word\\$DB_A", "pa$$word$DB_A"],
+])("reads %j", (text, value) => {
+  expect(valueIn(text)).toBe(value);
+});
+
+test.each([
+  ["DB in .env refers to DB_A, which is not set", "DB=${DB_A}"],
+  ["refers to itself", "DB=${DB}${DB}"],
+  ["at most 1 MB", " ".repeat(1_000_001)],
+])("says: %s", (message, text) => {
+  expect(() => valueIn(text)).toThrow(message);
+});
+
+test("a folder named .env is ignored", () => {
+  const folder = folderWith({ ".env.local": "DB=a" });
+  mkdirSync(join(folder, ".env"));
+  expect(new EnvFiles(folder).get("DB")).toEqual({ value: "a", source: ".env.local" });
+});
+
+test("doctor prefers the environment to .env.local to .env, and says which it uses", async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const url = `postgres://app:secret@${address}/`;
+  const folder = folderWith({ ".env": `A=${url}a\nB=no\nC=no`, ".env.local": `B=${url}b\nC=no` });
+  const { stdout, stderr } = await start(["doctor", "A", "B", "C"], { C: `${url}c` }, folder).ended;
+  expect(stderr).toBe("Using A from .env\nUsing B from .env.local\nUsing C from the environment\n");
+  for (const name of "abc") expect(stdout).toContain(`${address}/${name}`);
+});
+
+test("doctor reads .dev.vars last, and expands nothing in it", async () => {
+  const url = `postgres://app:secret@127.0.0.1:${await freePort()}/`;
+  const literal = url.replace("secret", "${UNSET}");
+  const folder = folderWith({ ".env": `A=${url}a`, ".dev.vars": `A=no\nB="${literal}b"` });
+  const { stderr } = await start(["doctor", "A", "B"], {}, folder).ended;
+  expect(stderr).toBe("Using A from .env\nUsing B from .dev.vars\n");
+});
+
+test("the API's token is not taken from .dev.vars", () => {
+  const folder = folderWith({ ".dev.vars": "HOLDFAST_TOKEN=local" });
+  expect(new EnvFiles(folder).get("HOLDFAST_TOKEN")).toBeUndefined();
+});
+
+test("only a command that reads takes the API from .env, and never with another token", async () => {
+  const tokens: unknown[] = [];
+  const api = await served({
+    fetch(request) {
+      tokens.push(request.headers.get("authorization"));
+      return new Response(null, { status: 404 });
+    },
+  });
+  onTestFinished(() => api.close());
+  const folder = folderWith({ ".env": `HOLDFAST_URL=${api.url}\nHOLDFAST_TOKEN=filed` });
+  const [read, ...refused] = await Promise.all([
+    start(["status"], {}, folder).ended,
+    start(["status"], { HOLDFAST_TOKEN: "other" }, folder).ended,
+    start(["status", "--url", api.url], {}, folder).ended,
+    start(["isolate", "a"], {}, folder).ended,
+  ]);
+  expect(read.stderr).toContain("Using HOLDFAST_URL from .env");
+  for (const { stderr } of refused) expect(stderr).toContain("Only status and watch read .env");
+  expect(tokens).toEqual(["Bearer filed"]);
+});
