@@ -1,42 +1,153 @@
 /**
- * The order of the source folders, which the linter enforces (`oxlint.config.ts`).
+ * Who may import whom. `test/package/layers.test.ts` checks every import against this table, types included.
  *
  * @module
  */
 
-/** The folders of `src/`, lowest first: each imports only those before it. The public classes and `entries/` lie above all. */
-export const LAYERS: readonly string[] = [
-  "model",
-  "ports",
-  "time",
-  "async",
-  "statement",
-  "outcomes",
-  "observability",
-  "pool",
-  "topology",
-  "health",
-  "routing",
-  "call",
-  "sharing",
-  "failover",
-  "sessions",
-  "transactions",
-  "exactly-once",
-  "listening",
-  "client",
-  "options",
-  "streaming",
-  "dispatch",
-];
-/** The folders of `adapters/connectors/postgres/`, in the same order. */
-export const DRIVER_LAYERS: readonly string[] = [
-  "protocol",
-  "types",
-  "config",
-  "admin",
-  "connection",
-  "connector",
-];
-/** Decisions and nothing else: no folder `rules/` is needed there. */
+export interface ImportRule {
+  /** All parts of the folder, lowest first. Each imports only those before it. */
+  readonly layers?: readonly string[];
+  /** The parts of the folder do not import each other. */
+  readonly independent?: true;
+  /** The files and folders that it may import besides. */
+  readonly imports?: readonly string[];
+  /** The packages that it may import. `node:` stands for all of Node's modules. */
+  readonly packages?: readonly string[] | "any";
+}
+
+/**
+ * A row applies to everything in its folder. A file imports nothing outside its top folder, and no package, unless a
+ * row allows it. The parts of a folder without `layers` or `independent` import each other freely.
+ */
+export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
+  "mod.ts": { imports: ["src/", "adapters/integrations/requests/"] },
+
+  "src/": {
+    layers: [
+      "model/",
+      "errors.ts",
+      "ports/",
+      "time/",
+      "async/",
+      "statement/",
+      "outcomes/",
+      "observability/",
+      "pool/",
+      "topology/",
+      "health/",
+      "routing/",
+      "call/",
+      "sharing/",
+      "failover/",
+      "sessions/",
+      "transactions/",
+      "exactly-once/",
+      "listening/",
+      "client/",
+      "options/",
+      "streaming/",
+      "dispatch/",
+      "transaction.ts",
+      "reserved.ts",
+      "session.ts",
+      "holdfast.ts",
+      "lazy-sql.ts",
+      "entries/",
+    ],
+  },
+  "src/model/": { imports: ["src/errors.ts"] },
+  // The default runtime.
+  "src/entries/": { imports: ["adapters/shared/runtimes/here.ts"] },
+
+  "adapters/": {
+    layers: ["shared/", "connectors/", "stores/", "telemetry/", "integrations/", "apps/"],
+    imports: [
+      "src/model/",
+      "src/errors.ts",
+      "src/ports/",
+      "src/time/",
+      "src/async/wait.ts",
+      "src/statement/",
+      "src/outcomes/",
+    ],
+  },
+
+  "adapters/shared/": {
+    layers: ["runtimes/", "web/", "postgres/", "fetch/", "api-format/", "query-builders/"],
+  },
+  "adapters/shared/postgres/": {
+    layers: ["protocol/", "types/", "sql/", "config/", "admin/", "connecting/"],
+    packages: ["node:"],
+  },
+  "adapters/shared/api-format/": { imports: ["mod.ts"] },
+  "adapters/shared/query-builders/": { imports: ["mod.ts"] },
+
+  // A connector's entry may offer `connect()`.
+  "adapters/connectors/": {
+    independent: true,
+    imports: ["src/entries/connect.ts", "src/holdfast.ts"],
+  },
+  "adapters/connectors/neon/": { packages: ["@neondatabase/serverless"] },
+  "adapters/connectors/postgres/": {
+    layers: ["connection/", "connector/", "postgres.ts", "connect.ts", "mod.ts"],
+    packages: ["node:"],
+  },
+  "adapters/connectors/postgres-js/": { packages: ["postgres"] },
+
+  // A store runs the state machine of `sharing/rules/`.
+  "adapters/stores/": {
+    independent: true,
+    imports: ["src/sharing/rules/", "adapters/stores/cell/"],
+  },
+
+  "adapters/telemetry/": { independent: true, imports: ["mod.ts"] },
+  "adapters/telemetry/opentelemetry/": { packages: ["@opentelemetry/api"] },
+
+  "adapters/integrations/": {
+    independent: true,
+    imports: [
+      "mod.ts",
+      "src/holdfast.ts",
+      "src/session.ts",
+      "src/transaction.ts",
+      "src/reserved.ts",
+      "src/entries/",
+      "src/options/",
+      "src/streaming/",
+    ],
+  },
+  "adapters/integrations/cloudflare/": { imports: ["src/sharing/rules/"] },
+  "adapters/integrations/copy/": { imports: ["src/async/caller-stack.ts"], packages: ["node:"] },
+  "adapters/integrations/drizzle/": { packages: ["drizzle-orm"] },
+  "adapters/integrations/kysely/": { packages: ["kysely"] },
+  "adapters/integrations/pg/": {
+    imports: [
+      "adapters/integrations/copy/",
+      "src/client/client-state.ts",
+      "src/health/probes/ask-over-any-connection.ts",
+      "src/sessions/causal-session.ts",
+    ],
+    packages: ["pg", "node:"],
+  },
+  "adapters/integrations/requests/": { imports: ["src/dispatch/", "src/sessions/"] },
+
+  "adapters/apps/": { independent: true, imports: ["mod.ts"] },
+  "adapters/apps/command/": {
+    imports: ["adapters/apps/http/", "src/topology/rules/choose-primary.ts"],
+    packages: ["node:"],
+  },
+  "adapters/apps/http/": {
+    imports: ["src/streaming/stream.ts"],
+    packages: ["hono", "@hono/zod-openapi"],
+  },
+  "adapters/apps/http/session-reset/": {
+    imports: ["src/call/state.ts", "src/health/detect-pooler.ts", "src/pool/send.ts"],
+  },
+
+  "dashboard/": { imports: ["mod.ts", "adapters/shared/api-format/"], packages: ["preact"] },
+  // An example uses what a user can. The demo starts the tests' servers.
+  "examples/": { imports: ["mod.ts", "adapters/", "test/"], packages: "any" },
+};
+
+/** The folders of `src/` that hold decisions and nothing else, and so need no folder `rules/`. */
 export const PURE: readonly string[] = ["model", "ports", "time", "statement", "outcomes"];

@@ -2,7 +2,6 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { LAYERS } from "../../scripts/layers.ts";
 import { ROOT, run } from "../../scripts/step.ts";
 
 /** A file that breaks one rule (or, without a rule, none). */
@@ -12,15 +11,12 @@ interface Planted {
   readonly source: string;
 }
 
-const IMPORTS = "eslint(no-restricted-imports)";
 const GLOBALS = "eslint(no-restricted-globals)";
 const PROPERTIES = "eslint(no-restricted-properties)";
 
-function imports(file: string, specifier: string): Planted {
-  return { rule: IMPORTS, file, source: `export * from "${specifier}";\n` };
-}
-function allows(file: string, specifier: string): Planted {
-  return { file, source: `export * from "${specifier}";\n` };
+function withPaths(paths: number): string {
+  const branches = Array.from({ length: paths - 1 }, (_, at) => `if (n === ${at}) return 1;`);
+  return `export function decide(n: number): number { ${branches.join(" ")} return 0; }\n`;
 }
 function reads(file: string, name: string): Planted {
   return { rule: GLOBALS, file, source: `export const it: unknown = ${name};\n` };
@@ -44,20 +40,6 @@ const AMBIENT: readonly string[] = [
 ];
 
 const FAULTS: readonly Planted[] = [
-  // The order of folders.
-  ...LAYERS.flatMap((layer, index) => [
-    ...LAYERS.slice(index + 1, index + 2).flatMap((above) => [
-      imports(`src/${layer}/a.ts`, `../${above}/b.ts`),
-      imports(`src/${layer}/rules/a.ts`, `../../${above}/rules/b.ts`),
-    ]),
-    imports(`src/${layer}/b.ts`, "../holdfast.ts"),
-    imports(`src/${layer}/c.ts`, "../../adapters/shared/runtimes/here.ts"),
-    imports(`src/${layer}/d.ts`, "postgres"),
-    imports(`src/${layer}/e.ts`, "node:fs"),
-    imports(`src/${layer}/rules/c.ts`, "../../holdfast.ts"),
-  ]),
-  imports("src/call/probing.ts", "../health/probes/probe.ts"),
-  imports("src/health/probing.ts", "./probes/probe.ts"),
   ...["routing", "call/selection", "failover/waiting"].flatMap((folder) =>
     ["(one: { health: 1 }): 1 => one.health", "({ circuit }: { circuit: 1 }): 1 => circuit"].map((
       read,
@@ -68,50 +50,10 @@ const FAULTS: readonly Planted[] = [
       source: `export const read = ${read};\n`,
     }))
   ),
-  imports("src/model/f.ts", "../client/settings.ts"),
-  imports("src/health/rules/d.ts", "../recovery.ts"),
-  imports("src/health/rules/sub.ts", "../probes/probe.ts"),
-  imports("src/sharing/rules/other.ts", "../../health/recovery.ts"),
-  imports("src/sharing/rules/d.ts", "../../health/probes/probe.ts"),
-  imports("src/errors.ts", "./options.ts"),
-  imports("src/options.ts", "../adapters/connectors/postgres/mod.ts"),
-  imports("src/reserved.ts", "../mod.ts"),
-  imports("src/transaction.ts", "./entries/core.ts"),
-  imports("src/entries/a.ts", "../../adapters/connectors/postgres/mod.ts"),
-  imports("src/session.ts", "postgres"),
-  imports("mod.ts", "./adapters/shared/runtimes/here.ts"),
-  imports("adapters/connectors/remote/a.ts", "../../../src/call/query.ts"),
-  imports("adapters/connectors/remote/b.ts", "../../../src/holdfast.ts"),
-  imports("adapters/connectors/remote/c.ts", "../../../mod.ts"),
-  imports("adapters/connectors/remote/d.ts", "../scripted/mod.ts"),
-  imports("adapters/connectors/neon/a.ts", "../../postgres/mod.ts"),
-  imports("adapters/shared/postgres/protocol/a.ts", "../types/codecs.ts"),
-  imports("adapters/shared/postgres/config/a.ts", "../connection/socket.ts"),
-  imports("adapters/connectors/postgres/connection/statements/a.ts", "../../connector/open.ts"),
-  imports("adapters/connectors/postgres/connection/a.ts", "postgres"),
-  imports("adapters/connectors/postgres/connector/a.ts", "../../../src/call/query.ts"),
-  imports("adapters/integrations/kysely/b.ts", "../postgres/connection/socket.ts"),
-  imports("adapters/integrations/cloudflare/a.ts", "../../src/call/query.ts"),
-  imports("adapters/integrations/cloudflare/b.ts", "../../src/outcomes/classify-failure.ts"),
-  imports("adapters/integrations/cloudflare/c.ts", "../stores/deno-kv/mod.ts"),
-  imports("adapters/integrations/cloudflare/d.ts", "../stores/redis/mod.ts"),
-  imports("adapters/integrations/cloudflare/e.ts", "../postgres/mod.ts"),
-  imports("adapters/integrations/kysely/a.ts", "../postgres/mod.ts"),
-  imports("adapters/integrations/drizzle/a.ts", "../../src/session.ts"),
-  imports("adapters/integrations/cloudflare/f.ts", "cloudflare:workers"),
-  imports("adapters/telemetry/alerts/a.ts", "../../src/observability/rules/alerts.ts"),
-  imports("adapters/telemetry/alerts/b.ts", "../runtimes/web.ts"),
-  imports("adapters/shared/runtimes/bun.ts", "../../src/outcomes/classify-failure.ts"),
-  imports("examples/a.ts", "../src/holdfast.ts"),
   {
     rule: "typescript(consistent-type-imports)",
     file: "src/topology/rules/hidden.ts",
     source: `export type Hidden = import("../../health/rules/score.ts").Score;\n`,
-  },
-  {
-    rule: IMPORTS,
-    file: "src/topology/rules/lazy.ts",
-    source: `export const lazy = (): unknown => import("../../health/rules/score.ts");\n`,
   },
   // Law 3 and law 2.
   ...AMBIENT.flatMap((name) => [
@@ -146,6 +88,7 @@ const FAULTS: readonly Planted[] = [
     source: `console.log("here");\nexport {};\n`,
   },
   // House rules.
+  { rule: "eslint(complexity)", file: "src/routing/paths.ts", source: withPaths(26) },
   {
     rule: "typescript(no-floating-promises)",
     file: "src/call/floating.ts",
@@ -206,37 +149,12 @@ const FAULTS: readonly Planted[] = [
 ];
 
 const FINE: readonly Planted[] = [
-  allows("src/model/fine.ts", "./endpoint.ts"),
-  allows("src/time/fine.ts", "../model/endpoint.ts"),
-  allows("src/outcomes/fine.ts", "../errors.ts"),
-  allows("src/health/fine.ts", "../pool/pool.ts"),
-  allows("src/health/rules/fine.ts", "../../errors.ts"),
-  allows("src/health/rules/fine-too.ts", "../../model/endpoint.ts"),
-  allows("src/sharing/rules/fine.ts", "../../health/rules/circuit-breaker.ts"),
-  allows("src/sharing/rules/fine-too.ts", "./step.ts"),
-  allows("src/client/fine.ts", "../exactly-once/state.ts"),
-  allows("test/support/cluster/mod.ts", "./fine.ts"),
-  allows("adapters/connectors/postgres/mod.ts", "./fine.ts"),
-  allows("src/entries/fine.ts", "../../adapters/shared/runtimes/here.ts"),
-  allows("src/fine-too.ts", "./drive/query.ts"),
-  allows("adapters/connectors/remote/fine.ts", "../../../src/ports/connector.ts"),
-  allows("adapters/connectors/remote/fine-too.ts", "../../../src/model/failure.ts"),
+  { file: "src/routing/fewer-paths.ts", source: withPaths(25) },
   { file: "adapters/telemetry/alerts/console.ts", source: `console.log("here");\nexport {};\n` },
-  allows("adapters/integrations/cloudflare/fine.ts", "../../src/holdfast.ts"),
-  allows("adapters/integrations/cloudflare/fine-too.ts", "../stores/durable-object/mod.ts"),
-  allows("adapters/integrations/cloudflare/fine-as-well.ts", "../runtimes/workers.ts"),
-  allows("adapters/telemetry/alerts/fine.ts", "../../src/ports/connector.ts"),
-  allows("adapters/connectors/postgres/connection/fine.ts", "../types/codecs.ts"),
-  allows("adapters/connectors/neon/fine.ts", "../../postgres/admin/lag.ts"),
-  allows("adapters/connectors/remote/node.ts", "node:net"),
-  allows("adapters/shared/query-builders/fine.ts", "../postgres/types/put.ts"),
-  allows("src/call/asking.ts", "../health/probes/requests.ts"),
-  allows("src/health/probes/probing.ts", "./probe.ts"),
   {
     file: "src/routing/options.ts",
     source: "export const read = (settings: { circuit: 1 }): 1 => settings.circuit;\n",
   },
-  allows("examples/fine.ts", "../mod.ts"),
   {
     file: "adapters/shared/runtimes/clock.ts",
     source: "export const t: number = performance.now();\n",
@@ -282,7 +200,7 @@ describe("oxlint.config.ts", () => {
     const planted = FAULTS.filter((fault) => fault.rule === rule).map(({ file }) => file);
     expect(planted.filter((file) => !codesOf(file).includes(rule ?? ""))).toEqual([]);
   });
-  test("oxlint.config.ts allows imports of lower folders, and await outside rules/", () => {
+  test("oxlint.config.ts allows what the rules do not mean", () => {
     const reported = FINE.map(({ file }) => ({ file, codes: codesOf(file) }));
     expect(reported.filter(({ codes }) => codes.length > 0)).toEqual([]);
   });

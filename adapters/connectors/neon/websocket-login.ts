@@ -7,7 +7,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { ConnectDeadline } from "../../shared/postgres/connecting/connect-deadline.ts";
 import { clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
-import { requestLimit } from "../../shared/fetch/request-limit.ts";
+import { requestLimit } from "../../shared/runtimes/request-limit.ts";
 import { type DriverClass, type DriverClient, loadDriver } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
 import { NEON_HOST } from "./hosts.ts";

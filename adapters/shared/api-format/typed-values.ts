@@ -14,6 +14,3 @@ export type TypedParameter =
   // A text as a JSON string, and what a JSON column gets instead. Earlier servers read only the text.
   | readonly ["array", text: string, document: string]
   | readonly ["column", readonly TypedParameter[]];
-
-/** The field `arrays` of a result: the delimiters of its user-defined array types, by OID. */
-export type ArrayTypes = Readonly<Record<number, string>>;

@@ -8,7 +8,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import { connectionFailure } from "../postgres/protocol/failure.ts";
 import { frameworkSignal } from "./framework-signal.ts";
-import { requestLimit } from "./request-limit.ts";
+import { requestLimit } from "../runtimes/request-limit.ts";
 
 /**
  * Error codes of Node, Deno, undici and Bun which mean that no connection was established, or that the TLS handshake

@@ -21,11 +21,6 @@ export const MAX_CHAIN_LENGTH = 16;
 /** Under a `ResultLimit`, a longer error or notice is truncated: either can quote a value of any size (our choice). */
 export const MAX_REPORT_BYTES = 1_048_576;
 
-// several-hosts.ts
-
-/** How long a failed host is tried last, so that it does not delay every new connection. */
-export const AVOIDED_MS = 10_000;
-
 // socket.ts
 
 /** The size of the shared read buffer (our choice). */

@@ -7,7 +7,7 @@
  */
 
 import { Failure } from "../../../../src/model/failure.ts";
-import { requestLimit } from "../../../shared/fetch/request-limit.ts";
+import { requestLimit } from "../../../shared/runtimes/request-limit.ts";
 import { readRpcError } from "../../../stores/durable-object/failure.ts";
 import { connectionFailure } from "../../../shared/postgres/protocol/failure.ts";
 

@@ -16,7 +16,9 @@ import { firstRow } from "../admin/internal-query.ts";
 import type { SessionType } from "../config/url.ts";
 import { withinDeadline } from "./connect-deadline.ts";
 import { alreadyEndedFailure, connectFailure, socketFailure } from "../protocol/failure.ts";
-import { AVOIDED_MS } from "../../../connectors/postgres/connection/limits.ts";
+
+/** How long a failed host is tried last, so that it does not delay every new connection. */
+const AVOIDED_MS = 10_000;
 
 type Connect = Connector["connect"];
 

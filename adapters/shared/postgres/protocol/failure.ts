@@ -15,7 +15,7 @@ import {
 } from "../../../../src/model/failure.ts";
 import type { Outcome } from "../../../../src/model/outcome.ts";
 import type { Notice } from "../../../../src/ports/connector.ts";
-import { requestLimit } from "../../fetch/request-limit.ts";
+import { requestLimit } from "../../runtimes/request-limit.ts";
 import { isFatal, type ServerFields } from "./error-fields.ts";
 
 /** The message for each system or driver code of a broken connection. */

@@ -10,7 +10,9 @@ import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
 import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 import { readArray } from "./arrays.ts";
-import type { ArrayTypes } from "../../api-format/typed-values.ts";
+
+/** The delimiters of a result's user-defined array types, by OID. The HTTP API sends them as `arrays`. */
+export type ArrayTypes = Readonly<Record<number, string>>;
 
 /** By the option `timestamp`; created at their first use. */
 const PARSERS: Record<string, Decoders> = {};
