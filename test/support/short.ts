@@ -1,5 +1,5 @@
 /**
- * The short mode, in which CI runs the tests (like `go test -short`). CONTRIBUTING.md lists what it leaves out.
+ * The short mode, in which CI runs the tests (like `go test -short`). `test/README.md` lists what it leaves out.
  *
  * @module
  */
@@ -30,8 +30,4 @@ export const LONG_FILES: readonly string[] = [
   "test/adapters/apps/http/results/memory.test.ts",
   // `test/package/examples/platforms.test.ts` type-checks an application with this store.
   "test/adapters/stores/deno-kv/types.test.ts",
-  // `test/package/next/` builds and starts another application.
-  "test/package/examples/next.test.ts",
-  // `installs.test.ts` beside it, for the packed package.
-  "test/package/git-install.test.ts",
 ];
