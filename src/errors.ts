@@ -34,7 +34,7 @@ export class OptionError extends HoldfastError {
   static override readonly holdfastClass: string = "OptionError";
   override readonly name = "OptionError";
   /** Every invalid option. */
-  declare readonly problems: readonly OptionProblem[];
+  readonly problems: readonly OptionProblem[];
 
   constructor(problems: readonly OptionProblem[]) {
     super(
@@ -61,9 +61,9 @@ export class ParameterError extends HoldfastError {
   static override readonly holdfastClass: string = "ParameterError";
   override readonly name = "ParameterError";
   /** The number of parameters that the statement needs. */
-  declare readonly expected: number;
+  readonly expected: number;
   /** The number of parameters that were given. */
-  declare readonly given: number;
+  readonly given: number;
 
   constructor(message: string, expected: number, given: number) {
     super("PARAMETER", message);
@@ -111,7 +111,7 @@ export class DeadlineError extends HoldfastError {
   static override readonly holdfastClass: string = "DeadlineError";
   override readonly name = "DeadlineError";
   /** The timeout that applied, in milliseconds. */
-  declare readonly timeoutMs: number;
+  readonly timeoutMs: number;
   constructor(message: string, timeoutMs: number, facts: ErrorFacts = {}) {
     super("DEADLINE", message, facts);
     this.timeoutMs = timeoutMs;
@@ -154,7 +154,7 @@ export class NoPrimaryError extends HoldfastError {
   static override readonly holdfastClass: string = "NoPrimaryError";
   override readonly name = "NoPrimaryError";
   /** Why the call did not wait for a primary, or stopped waiting. */
-  declare readonly because: NoPrimaryReason;
+  readonly because: NoPrimaryReason;
   constructor(message: string, because: NoPrimaryReason, facts: ErrorFacts = {}) {
     super("NO_PRIMARY", message, facts);
     this.because = because;
@@ -248,19 +248,19 @@ export class QueryError extends HoldfastError {
   /** The database's error code: a SQLSTATE such as `23505`. */
   declare readonly sqlState: string | undefined;
   /** The database's secondary message, such as the key that violated a constraint. */
-  declare readonly detail: string | undefined;
+  readonly detail: string | undefined;
   /** The database's suggestion for what to do. */
-  declare readonly hint: string | undefined;
+  readonly hint: string | undefined;
   /** The position of the error in the SQL text, from 1. */
-  declare readonly position: number | undefined;
+  readonly position: number | undefined;
   /** The schema of the object that the error is about, if there is one. */
-  declare readonly schema: string | undefined;
+  readonly schema: string | undefined;
   /** The table that the error is about, if there is one. */
-  declare readonly table: string | undefined;
+  readonly table: string | undefined;
   /** The column that the error is about, if there is one. */
-  declare readonly column: string | undefined;
+  readonly column: string | undefined;
   /** The violated constraint, if there is one. */
-  declare readonly constraint: string | undefined;
+  readonly constraint: string | undefined;
 
   constructor(
     message: string,
@@ -296,7 +296,7 @@ export class StoreError extends HoldfastError {
   static override readonly holdfastClass: string = "StoreError";
   override readonly name = "StoreError";
   /** Whether the store is overloaded. If so, wait before you try again. */
-  declare readonly overloaded: boolean;
+  readonly overloaded: boolean;
   constructor(message: string, facts: ErrorFacts & { readonly overloaded?: boolean } = {}) {
     super("STORE", message, facts);
     this.overloaded = facts.overloaded ?? false;

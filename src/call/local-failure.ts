@@ -15,9 +15,9 @@ import type { ClassifiedFailure, Operation } from "./state.ts";
 
 /** Internal: the caller gets the error that `to-error.ts` makes of it. */
 export class LocalFailure extends Error {
-  declare readonly outcome: Outcome;
+  readonly outcome: Outcome;
   /** The earlier failure of the connection, if that is the reason. */
-  declare readonly earlier: Failure | undefined;
+  readonly earlier: Failure | undefined;
   /** See `ClassifiedFailure`. */
   isMove = false;
 

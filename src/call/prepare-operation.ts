@@ -194,6 +194,13 @@ class CallOperation implements Operation {
   mayHaveRun = false;
   serviceMs = 0;
   delayMs = 0;
+  laggedAt = undefined;
+  preselected = undefined;
+  lagsAsOf = undefined;
+  hasAskedRoles = false;
+  checksRoleOf = undefined;
+  context = undefined;
+  subrequestsBefore = undefined;
 
   constructor(scope: CallScope, call: Call, plan: Plan, statement: Statement) {
     const { client } = scope;

@@ -51,9 +51,9 @@ export interface CallClient extends RoutingClient {
   readonly hooks: CallHooks;
   readonly budget: Budget;
   /** Is called when `running` becomes 0. */
-  onIdle?: (() => void) | undefined;
+  onIdle: (() => void) | undefined;
   /** Whether it has warned of session state behind a pooler (`native-leak.ts`). */
-  hasWarnedOfPooler?: boolean;
+  hasWarnedOfPooler: boolean;
 }
 
 /** The owner of connections: the process, or one request in Workers. */
@@ -247,10 +247,10 @@ export interface Operation {
   readonly bookmark: Bookmark | undefined;
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
-  laggedAt?: number;
-  preselected?: HealthEndpoint | undefined;
+  laggedAt: number | undefined;
+  preselected: HealthEndpoint | undefined;
   /** With `maxLagMs`: the time at which a lag has to be valid for the present attempt. */
-  lagsAsOf?: number;
+  lagsAsOf: number | undefined;
   /** Whether the present endpoint was asked for its replication position. */
   isPositionChecked: boolean;
   readonly startedAt: number;
@@ -303,11 +303,11 @@ export interface Operation {
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
   /** Whether it has asked for roles itself (`selection/check-role.ts`). */
-  hasAskedRoles?: boolean;
+  hasAskedRoles: boolean;
   /** The presumed primary, if the present attempt asks for its role in the same request. */
-  checksRoleOf?: HealthEndpoint | undefined;
+  checksRoleOf: HealthEndpoint | undefined;
   /** Set if an attempt may go over HTTP. It may begin in a shared timer, or when another call frees a connection. */
-  context?: CallerContext;
+  context: CallerContext | undefined;
   /** The endpoints that were tried and failed. */
   tried: readonly string[];
   /** The `round` of the circuit breaker when the present attempt began. Results of an earlier round do not count. */

@@ -22,12 +22,12 @@ export interface ClientState extends ExactlyOnceClient {
   readonly endpoints: Map<string, EndpointState>;
   readonly scope: IoScope;
   readonly capabilities: readonly Capability[];
-  usage?: Usage;
-  suspension?: Suspension;
+  usage: Usage | undefined;
+  suspension: Suspension | undefined;
   /** Idle connections do not keep the process alive, whatever `pool.allowExitOnIdle` says. */
-  unrefsIdle?: boolean;
+  unrefsIdle: boolean;
   /** Replaces the default of `pool.max`: `holdfast/pg` was given a larger `max`. */
-  raisedPoolMax?: number;
+  raisedPoolMax: number | undefined;
 }
 
 /** The owner of the I/O: the process, or in Workers a request. */

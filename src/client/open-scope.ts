@@ -75,8 +75,8 @@ export function inCallerScope<T>(
 
 /** Each call runs in the scope of the request that makes it. */
 class AnyRequest implements ScopeSource {
-  declare readonly client: ClientState;
-  declare readonly requests: KnownRequests;
+  readonly client: ClientState;
+  readonly requests: KnownRequests;
 
   constructor(client: ClientState, requests: KnownRequests) {
     this.client = client;
@@ -101,7 +101,7 @@ class AnyRequest implements ScopeSource {
 /** The same for a session, which mostly stays in one request and so remembers its scope. */
 class SessionRequests extends AnyRequest {
   #last: RequestScope | undefined;
-  declare readonly isBound: boolean;
+  readonly isBound: boolean;
 
   constructor(client: ClientState, requests: KnownRequests, first?: RequestScope, isBound = false) {
     super(client, requests);

@@ -16,14 +16,14 @@ import { AbortListeners } from "../async/abort-listeners.ts";
 
 /** The scope of all calls, or of one session whose background work goes to `waitUntil`. */
 export class ProcessScope implements IoScope, ScopeSource {
-  declare readonly client: ClientState;
-  declare readonly pending: IoScope["pending"];
+  readonly client: ClientState;
+  readonly pending: IoScope["pending"];
   readonly isRequest = false;
   /**
    * The scope of the client that the session belongs to. The reference keeps the client in use as
    * long as the session is.
    */
-  declare readonly parent: IoScope | undefined;
+  readonly parent: IoScope | undefined;
   readonly #waitUntil: WaitUntil | undefined;
 
   constructor(client: ClientState, waitUntil?: WaitUntil, parent?: IoScope) {

@@ -31,13 +31,13 @@ export interface ScopeList {
 
 /** The scope of one request, which all its sessions share. */
 export class RequestScope implements IoScope {
-  declare readonly client: ClientState;
+  readonly client: ClientState;
   readonly cancels: CancelSet = new Set();
   readonly pending: IoScope["pending"] = nothingPending();
   readonly isRequest = true;
   /** Whether its request is the running one. */
-  declare readonly isHere: () => boolean;
-  declare waitUntil: WaitUntil | undefined;
+  readonly isHere: () => boolean;
+  waitUntil: WaitUntil | undefined;
   /** Only a scope that later calls can find has one. */
   readonly heartbeat: Heartbeat | undefined;
   subscriptions: Subscriptions | undefined;

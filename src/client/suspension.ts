@@ -44,7 +44,7 @@ export function suspensionOf(client: ClientState): Suspension | undefined {
 
 class IdleSuspension implements Suspension {
   readonly onPause: Set<() => void> = new Set();
-  declare idleMs: number;
+  idleMs: number;
   readonly #client: ClientState;
   /** The background work under way. */
   #kept = 0;

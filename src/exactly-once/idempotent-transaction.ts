@@ -142,7 +142,7 @@ export async function runTransactionOnce<T>(
 
 /** The key exists: the work of the transaction is done. Never leaves this file. */
 class Taken extends Error {
-  declare readonly refusal: HoldfastError;
+  readonly refusal: HoldfastError;
   constructor(refusal: HoldfastError) {
     super();
     this.refusal = refusal;

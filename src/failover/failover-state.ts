@@ -10,29 +10,29 @@ import type { KnownPrimary } from "./rules/state.ts";
 /** Plain data, except for `slowPrimaryWatch`. */
 export interface FailoverMemory {
   /** Whether `detect-primary-failure.ts` investigates the primary. */
-  isInvestigating?: boolean;
+  isInvestigating: boolean;
   /** When the next investigation may begin, and how many have ended without a failover. */
   nextInvestigationAt: number;
   postponed: number;
   /** The last reported reason for no failover: the same reason is not reported twice. */
-  lastReportedReason?: string | undefined;
-  lastPrimary?: KnownPrimary | undefined;
+  lastReportedReason: string | undefined;
+  lastPrimary: KnownPrimary | undefined;
   /** A primary that a person confirmed although no replica follows it. */
-  confirmedPrimary?: string | undefined;
+  confirmedPrimary: string | undefined;
   /** The standby name of each endpoint: a dead server cannot be asked for its name any more. */
   readonly standbyNames: Map<string, string>;
   /** The last call of the promote hook: a failover that goes on with the same replica does not repeat it at once. */
-  lastPromoteCall?: { readonly to: string; readonly epoch: number; readonly at: number };
+  lastPromoteCall: { readonly to: string; readonly epoch: number; readonly at: number } | undefined;
   /** When the cluster's reconciliation last began, and whether it is under way. */
   reconciledAt: number;
-  isReconciling?: boolean;
+  isReconciling: boolean;
   /** How many in a row have not brought `recovery.synchronous` into force. */
   failedAttempts: number;
   /** Whether an automatic failback is under way. */
-  isFailingBack?: boolean;
+  isFailingBack: boolean;
   /** Since when the declared primary has been a healthy replica. */
-  healthyReplicaSince?: number | undefined;
-  slowPrimaryWatch?: SlowPrimaryWatch | undefined;
+  healthyReplicaSince: number | undefined;
+  slowPrimaryWatch: SlowPrimaryWatch | undefined;
 }
 
 export function createFailoverMemory(): FailoverMemory {
@@ -42,5 +42,14 @@ export function createFailoverMemory(): FailoverMemory {
     standbyNames: new Map(),
     reconciledAt: -Infinity,
     failedAttempts: 0,
+    isInvestigating: false,
+    lastReportedReason: undefined,
+    lastPrimary: undefined,
+    confirmedPrimary: undefined,
+    lastPromoteCall: undefined,
+    isReconciling: false,
+    isFailingBack: false,
+    healthyReplicaSince: undefined,
+    slowPrimaryWatch: undefined,
   };
 }

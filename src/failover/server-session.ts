@@ -40,7 +40,7 @@ interface HeldConnection extends BorrowedConnection {
 
 /** The failover's session on one endpoint. */
 export class ServerSession {
-  declare readonly endpoint: HealthEndpoint;
+  readonly endpoint: HealthEndpoint;
   locked: ObservedServer["locked"] = "no";
   /** The answer to the last query; `undefined`: there was none. */
   view: ServerView | undefined;

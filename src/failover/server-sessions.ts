@@ -18,11 +18,11 @@ export type ServerStep = Exclude<FailoverStep, { do: "await" | "done" | "yield" 
 
 /** The sessions on all endpoints that can take part in a failover. */
 export class ServerSessions {
-  declare readonly all: readonly ServerSession[];
-  declare readonly client: FailoverClient;
+  readonly all: readonly ServerSession[];
+  readonly client: FailoverClient;
   /** The primary so far, and the next one if a person chose it. */
-  declare readonly from: HealthEndpoint;
-  declare readonly to: HealthEndpoint | undefined;
+  readonly from: HealthEndpoint;
+  readonly to: HealthEndpoint | undefined;
   /** The steps that were reported, in words. */
   readonly steps: string[] = [];
 

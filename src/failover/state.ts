@@ -121,7 +121,7 @@ export interface FailoverScope extends SharingScope {
 export interface FailoverOperation extends SharingOperation {
   readonly scope: FailoverScope;
   /** The wait queue's count of subrequests when the call first waited. */
-  subrequestsBefore?: number;
+  subrequestsBefore: number | undefined;
 }
 
 /** Why a call waits. */
@@ -136,7 +136,7 @@ export interface WaitingCall extends Wait, WatchedWork {
   readonly operation: FailoverOperation;
   readonly bytes: number;
   state: "waiting" | "admitted" | "left";
-  wake?: (() => void) | undefined;
+  wake: (() => void) | undefined;
 }
 
 /** A primary that became a replica: a failover is under way, or its address leads to another server for a while. */
@@ -155,26 +155,26 @@ export interface WaitQueue {
   waiting: number;
   bytes: number;
   /** The request that searches for the primary for all: it is the first to have a connection there. */
-  searcher?: WaitingCall | undefined;
+  searcher: WaitingCall | undefined;
   readonly tickets: Set<AdmissionTicket>;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
-  lostPrimary?: LostPrimary | undefined;
+  lostPrimary: LostPrimary | undefined;
   /** Endpoints that became the primary during the search: their circuits' failures are from before. */
   readonly newPrimaries: Set<HealthEndpoint>;
   /** When the search for the primary began; `undefined`: there is none. */
-  searchingSince?: number | undefined;
+  searchingSince: number | undefined;
   /** The primary's probe that the last round found under way, and whether another one runs beside it. */
   readonly overtaking: { lastSeen?: Promise<unknown> | undefined; isUnderWay?: boolean };
   /** When the last round of probes began. */
   roundAt: number;
   readonly subrequests: Subrequests;
   /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
-  atBegin?: Readonly<WaitQueue["counts"]> | undefined;
+  atBegin: Readonly<WaitQueue["counts"]> | undefined;
   /** The rounds' backoff for each endpoint that is full. */
   readonly fullProbes: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */
-  untriedAt?: number;
-  nextRoundTimer?: Timer | undefined;
+  untriedAt: number | undefined;
+  nextRoundTimer: Timer | undefined;
   readonly counts: WaitQueueCounts;
 }
 

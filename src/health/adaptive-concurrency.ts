@@ -30,7 +30,7 @@ const USUAL_FACTOR = 1.5;
 
 /** The counters of an endpoint that has not answered yet. */
 export function createServiceTimes(limits: LimitOptions, now: number): ServiceTimes {
-  return { limits, learns: true, windowAt: now, calls: 0, usualCalls: 0 };
+  return { limits, learns: true, windowAt: now, calls: 0, usualCalls: 0, onWindow: undefined };
 }
 
 /**

@@ -173,20 +173,20 @@ export interface HealthClient extends TopologyClient {
    */
   tickedUntil: number;
   /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
-  isMonitoring?: boolean;
+  isMonitoring: boolean;
   readonly monitor: Monitor;
   /** The failover that runs in this process. */
-  readonly runningFailover?: { readonly from: HealthEndpoint } | undefined;
+  readonly runningFailover: { readonly from: HealthEndpoint } | undefined;
   /** The number of running calls. */
   running: number;
   /** `undefined`: this process does all its probes itself. */
-  sharedMonitoring?: SharedMonitoring | undefined;
+  sharedMonitoring: SharedMonitoring | undefined;
   /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
   awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
   /** Absent: the client has not been used yet. */
-  usage?: ClientUse;
+  usage: ClientUse | undefined;
   /** Absent: the client knows of no platform that suspends it (`client/suspension.ts`). */
-  suspension?: { readonly stopsProbes: boolean };
+  suspension: { readonly stopsProbes: boolean } | undefined;
   /** The number of calls that failed for good. */
   failedCalls: number;
   /**
@@ -199,58 +199,58 @@ export interface HealthClient extends TopologyClient {
 export interface HealthEndpoint extends TopologyEndpoint {
   circuit: Circuit;
   /** Its last probe had no valid credentials, which a call may have (`call/selection/check-role.ts`). */
-  lacksCredentials?: boolean;
+  lacksCredentials: boolean;
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;
   /** The number of its answers when a hedged read last overtook it. */
-  answeredWhenOvertaken?: number;
+  answeredWhenOvertaken: number | undefined;
   /** The number of attempts that were answered, and of those that failed for any reason. */
   answered: number;
   failed: number;
   /** From when a slow connect may be measured again (`connect-time.ts`). */
   measuresConnectAt: number;
   /** Since when its probes fail although its server may be running (`stall.ts`). */
-  stalledSince?: number | undefined;
-  lastFailure?: OutcomeKind | undefined;
+  stalledSince: number | undefined;
+  lastFailure: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
-  unavailableReason?: LastError | undefined;
+  unavailableReason: LastError | undefined;
   /** The outage that calls wait for; `undefined`: there was none. */
-  outage?: Outage | undefined;
+  outage: Outage | undefined;
   /** The probes of all requests. */
   readonly sharedProbe: SharedProbe;
   /** Whether it is believed to be alive, and since when. */
   health: Health;
   healthSince: number;
   /** A check has run for an operator, who cannot wait for further ones. */
-  isCheckRequested?: boolean;
+  isCheckRequested: boolean;
   /** When the outage began that the store has recorded. It decides no call. */
-  downSince?: number | undefined;
+  downSince: number | undefined;
   /** Since when other processes suspect it, and until when that holds without news from the store. */
-  suspicion?: { readonly since: number; readonly until: number } | undefined;
+  suspicion: { readonly since: number; readonly until: number } | undefined;
   /** The recovery under way. */
   ladder: Ladder;
   /** The measurements of the last full probe. */
   vitals: Vitals;
   /** When it last answered a full probe. */
-  measuredAt?: number;
+  measuredAt: number | undefined;
   /** A measurement of its lag that has yet to be compared with the primary (`replication-lag.ts`). */
-  lagReading?: LagReading | undefined;
+  lagReading: LagReading | undefined;
   /** Whether health checks record its lag although none run at intervals. The figure then expires with the shared state. */
-  isLagWanted?: boolean;
+  isLagWanted: boolean;
   /** Its intended delay, when it last told one. */
-  applyDelayMs?: number | undefined;
-  replication?: ReplicationProgress;
+  applyDelayMs: number | undefined;
+  replication: ReplicationProgress | undefined;
   /** When a read last had it measured (`call/selection/measurements.ts`). */
-  measurementAskedAt?: number;
+  measurementAskedAt: number | undefined;
   /** When that last brought no report. */
-  measurementFailedAt?: number;
+  measurementFailedAt: number | undefined;
   /**
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */
-  refusesWritesSince?: number | undefined;
-  refusals?: WriteRefusals;
+  refusesWritesSince: number | undefined;
+  refusals: WriteRefusals | undefined;
   /** Whether its last transaction check succeeded; `undefined`: not checked. */
-  canTransact?: boolean | undefined;
+  canTransact: boolean | undefined;
   /** The warnings of the last full probe. */
   warnings: readonly VitalSign[];
   /** Its recent and its usual answer times. */
@@ -266,11 +266,11 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Its slow start, if it came back a while ago. */
   ramp: Ramp | undefined;
   /** The timer of the recovery's next step, if there is one. */
-  recoveryTimer?: Timer | undefined;
+  recoveryTimer: Timer | undefined;
   /** When a call last wanted it. */
   wantedAt: number;
   /** The last role that a connection reported unasked. */
-  lastToldRole?: Role | undefined;
+  lastToldRole: Role | undefined;
   readonly probes: ProbeHistory;
   readonly shared: ProbeTimes;
 }
@@ -323,7 +323,7 @@ export interface ServiceTimes {
   /** Those of them that took about the usual time of their text. */
   usualCalls: number;
   /** Called when a window has closed. */
-  onWindow?: ((now: number) => void) | undefined;
+  onWindow: ((now: number) => void) | undefined;
 }
 
 /** When a new session was last probed, and since when there is a reason for it. */

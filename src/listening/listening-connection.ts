@@ -63,7 +63,7 @@ function isPrimary(client: SessionClient, endpoint: HealthEndpoint): boolean {
 }
 
 export class ListeningConnection {
-  declare readonly endpoint: HealthEndpoint;
+  readonly endpoint: HealthEndpoint;
   /** The channels that the server listens on. */
   readonly channels: Set<string> = new Set();
   heartbeatAt = 0;

@@ -20,7 +20,7 @@ export interface SubscriptionSet extends Waiting {
 
 /** The owner of a listening connection: the process, or one request in Workers. */
 export interface ListeningScope extends SessionScope {
-  readonly client: SessionClient & { readonly suspension?: { noteCall(): void } };
+  readonly client: SessionClient & { readonly suspension: { noteCall(): void } | undefined };
   /** Absent: nothing listens. */
   subscriptions?: SubscriptionSet | undefined;
 }

@@ -14,9 +14,9 @@ import type { Notification } from "../ports/connector.ts";
 import type { ListenOptions, NotificationListener } from "./types.ts";
 
 export class Subscriber {
-  declare readonly channel: string;
+  readonly channel: string;
   /** Resolves when it listens for the first time, or has ended before that: then to the reason, if there is one. */
-  declare readonly started: Promise<HoldfastError | undefined>;
+  readonly started: Promise<HoldfastError | undefined>;
   state: "starting" | "listening" | "interrupted" | "ended" = "starting";
   onEnd: (() => void) | undefined;
   readonly #listener: NotificationListener;

@@ -27,7 +27,7 @@ const MAX_FIRST_ATTEMPTS = 3;
 const MAX_BATCH = 500;
 
 export class Subscriptions implements SubscriptionSet {
-  declare readonly runtime: Runtime;
+  readonly runtime: Runtime;
   readonly cancels: CancelSet = new Set();
   over = false;
   lastError: HoldfastError | undefined;

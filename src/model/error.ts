@@ -91,20 +91,20 @@ export class HoldfastError extends Error {
   /** The name of the error's class, such as `QueryError`. */
   override readonly name: string = "HoldfastError";
   /** The stable error code, such as `DEADLINE`; docs/errors.md lists them all. */
-  declare readonly code: ErrorCode;
+  readonly code: ErrorCode;
   /**
    * Whether the statement took effect. `no`: it did not, and is safe to run again. `unknown`: it may have been
    * committed. `yes`: it ran.
    */
-  declare readonly executed: Executed;
+  readonly executed: Executed;
   /** The id of the last attempt's endpoint, if there was an attempt. */
-  declare readonly endpoint: string | undefined;
+  readonly endpoint: string | undefined;
   /** The number of attempts. */
-  declare readonly attempts: number;
+  readonly attempts: number;
   /** What kind of failure ended the last attempt. */
-  declare readonly kind: OutcomeKind | undefined;
+  readonly kind: OutcomeKind | undefined;
   /** How long to wait before another try, if that is known. */
-  declare readonly retryAfterMs: number | undefined;
+  readonly retryAfterMs: number | undefined;
   /** The database's error code: a SQLSTATE such as `23505`, or MySQL's error number. */
   readonly sqlState?: string | undefined;
   /** PostgreSQL's severity: `ERROR`, or `FATAL` if the server closed the connection. */

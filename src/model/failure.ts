@@ -117,13 +117,13 @@ export class Failure extends Error {
   }
 
   override readonly name = "Failure";
-  declare readonly origin: FailureOrigin;
-  declare readonly phase: FailurePhase;
-  declare readonly code: string | undefined;
-  declare readonly connection: "usable" | "broken";
-  declare readonly report: ServerReport | undefined;
-  declare readonly retryAfterMs: number | undefined;
-  declare readonly judged: Outcome | undefined;
+  readonly origin: FailureOrigin;
+  readonly phase: FailurePhase;
+  readonly code: string | undefined;
+  readonly connection: "usable" | "broken";
+  readonly report: ServerReport | undefined;
+  readonly retryAfterMs: number | undefined;
+  readonly judged: Outcome | undefined;
   /** @internal */
   readonly isRedacted?: boolean | undefined;
   readonly passOn?: Error | undefined;

@@ -39,8 +39,8 @@ export interface ResultLimit {
 /** A large value in PostgreSQL's text format. Parsed, a document or an array can take twenty times the memory. */
 export class UnreadValue {
   /** Valid only until the `RowFilter` returns. */
-  declare readonly bytes: Uint8Array;
-  declare readonly form: ValueForm;
+  readonly bytes: Uint8Array;
+  readonly form: ValueForm;
 
   constructor(bytes: Uint8Array, form: ValueForm) {
     this.bytes = bytes;

@@ -34,7 +34,7 @@ export interface AlertingState {
   /** The firing rules whose alert was not sent, because another one says the same. */
   readonly inhibited: Set<string>;
   /** With a store: the queue before those of the sinks, and the sinks. */
-  claims?: AlertDelivery<SharedAlert>;
+  claims: AlertDelivery<SharedAlert> | undefined;
   sinks: readonly Recipient[];
   /** This client's last claim under each key. A snapshot that still lacks it must not repeat it. */
   readonly claimed: Map<string, { readonly after: number; readonly at: number }>;
@@ -43,7 +43,7 @@ export interface AlertingState {
   /** When the rules were last checked. */
   checkedAt: number;
   readonly deliveries: readonly AlertDelivery[];
-  nextLook?: Timer | undefined;
+  nextLook: Timer | undefined;
   /**
    * How long the event loop was blocked when checks were due. That time is left out of the rules'
    * durations, because nothing was observed in it.
@@ -74,6 +74,8 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
     deliveries,
     blockedMs: 0,
     dueAt: -Infinity,
+    claims: undefined,
+    nextLook: undefined,
   };
 }
 

@@ -69,7 +69,7 @@ export interface ObservabilityClient {
   /** The client was closed: no new call begins. */
   closed: boolean;
   /** With `deferUrlCheck`: why the client has been closed from the start. */
-  deferredProblems?: readonly OptionProblem[];
+  deferredProblems: readonly OptionProblem[] | undefined;
   /** The close timeout is over: what still waited was cancelled. */
   over: boolean;
   /** The waits outside the pools, which closing cancels. */

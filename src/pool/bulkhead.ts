@@ -21,7 +21,7 @@ export class Bulkhead {
   readonly #pool: PoolParts;
   /** The slow statements that have a connection, or a place in the pool's queue. */
   readonly #admitted = new Set<Waiter>();
-  declare readonly heldBack: WaitQueue<Waiter>;
+  readonly heldBack: WaitQueue<Waiter>;
   #isTimerSet = false;
 
   constructor(pool: PoolParts) {

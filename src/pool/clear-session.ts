@@ -30,7 +30,7 @@ export async function clearSession(
   connection: Connection,
   dialect: Dialect,
   bound: Bound,
-  { mayHaveSet, sharesLocks }: { mayHaveSet: boolean; sharesLocks: boolean | undefined },
+  { mayHaveSet, sharesLocks }: { mayHaveSet: boolean; sharesLocks: boolean },
 ): Promise<boolean> {
   let text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
   if (sharesLocks) text = text?.replace(UNLOCK_ALL, "");

@@ -22,7 +22,7 @@ interface IdleEntry {
 
 /** The idle sessions of a pool. The one used last is taken first. */
 export class IdleSessions implements SessionSource {
-  declare readonly validateTimeoutMs: number;
+  readonly validateTimeoutMs: number;
   readonly #entries: IdleEntry[] = [];
   readonly #expiries = new WeakMap<IdleSession, number>();
   readonly #place: PoolEnvironment;

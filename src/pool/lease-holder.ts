@@ -25,7 +25,7 @@ export abstract class LeaseHolder {
   needsReset = false;
   /** A SET may be among that. */
   protected mayHaveSet = false;
-  declare protected readonly clock: Clock;
+  protected readonly clock: Clock;
   /** One timer that re-reads `#idleUntil` when it fires: a new timer for each statement would cost more than that. */
   #idleTimer: Timer | undefined;
   #idleUntil = Infinity;

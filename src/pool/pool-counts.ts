@@ -68,9 +68,9 @@ export interface PoolCounts {
   /** The failure of the last connect; `undefined`: it succeeded. */
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
-  isFull?: boolean;
+  isFull: boolean;
   /** If so: how many did in a row, when the last one did, and until when not even a new caller may log in. */
-  fullPause?: {
+  fullPause: {
     readonly failure: Failure;
     readonly count: number;
     readonly at: number;
@@ -79,7 +79,7 @@ export interface PoolCounts {
   /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
   wasReached: boolean;
   /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
-  hasFullReport?: boolean;
+  hasFullReport: boolean;
   /** When a health check last found the server full. */
   probeRefusedAt: number;
 }
@@ -95,6 +95,9 @@ export function createCounts(now: number): PoolCounts {
     refusal: undefined,
     wasReached: false,
     probeRefusedAt: -Infinity,
+    isFull: false,
+    fullPause: undefined,
+    hasFullReport: false,
   };
 }
 

@@ -47,26 +47,26 @@ import type { PoolParts } from "./pool-parts.ts";
 
 /** The connection pool of one endpoint. */
 export class Pool implements PoolParts {
-  declare readonly permits: Permits;
+  readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
   /** Clients hold advisory locks on the sessions of a transaction pooler, so a reset must not release them. */
-  declare sharesLocks?: boolean;
-  declare readonly waiters: WaitQueue<Waiter>;
-  declare readonly clock: Clock;
-  declare readonly keeps: boolean;
-  declare readonly offset: number;
-  declare readonly limits: PoolLimits;
-  declare readonly watch: PoolWatch;
-  declare readonly counts: PoolCounts;
+  sharesLocks = false;
+  readonly waiters: WaitQueue<Waiter>;
+  readonly clock: Clock;
+  readonly keeps: boolean;
+  readonly offset: number;
+  readonly limits: PoolLimits;
+  readonly watch: PoolWatch;
+  readonly counts: PoolCounts;
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
   readonly #idle: IdleConnections;
   readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
-  declare readonly closer: GracefulClose;
-  declare readonly pipelines: Pipelines;
-  declare readonly bulkhead: Bulkhead;
+  readonly closer: GracefulClose;
+  readonly pipelines: Pipelines;
+  readonly bulkhead: Bulkhead;
   /** For the calls that use the pool, or wait for it. */
   readonly abortListeners: AbortListeners = new AbortListeners();
   /** Connections that were returned while another one was placed. */

@@ -34,7 +34,7 @@ export interface RequestPoolEnvironment extends PoolEnvironment {
 
 /** A pool that follows what other requests find out about its endpoint. */
 export class RequestPool extends Pool {
-  declare readonly waitUntil: WaitUntil;
+  readonly waitUntil: WaitUntil;
   readonly earlyReads: EarlyReads = new EarlyReads(this);
   readonly #environment: RequestPoolEnvironment;
   #connector: Connector;

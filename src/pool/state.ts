@@ -48,11 +48,11 @@ export interface PoolEndpoint extends ObservabilityEndpoint {
   connector: Connector;
   readonly pool: Pool;
   /** What `health/detect-pooler.ts` has proven, and with which connector. */
-  poolerTest?: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
+  poolerTest: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
   /** Its last report as the primary, and the last time at which its address led to no newer one. */
-  lastAsPrimary?: LastRoleReport | undefined;
+  lastAsPrimary: LastRoleReport | undefined;
   /** `undefined`: its server was never replaced as the primary. */
-  replacement?: Replacement | undefined;
+  replacement: Replacement | undefined;
 }
 
 /**

@@ -21,9 +21,9 @@ import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
 export interface RoutingRequest extends Need {
   readonly bookmark: Bookmark | undefined;
   readonly laggingReplicas: readonly string[];
-  readonly laggedAt?: number;
+  readonly laggedAt: number | undefined;
   readonly now: number;
-  readonly lagsAsOf?: number;
+  readonly lagsAsOf: number | undefined;
   readonly mayOnlyRead?: boolean;
 }
 

@@ -46,7 +46,7 @@ export interface RoutingClient extends HealthClient {
   routes: Routes | undefined;
 
   /** The running failover: its old primary is fenced, and calls that need a primary wait for its end. */
-  runningFailover?: RunningFailover | undefined;
+  runningFailover: RunningFailover | undefined;
 }
 
 /** The parts of a call's state that server selection uses. */
@@ -61,9 +61,10 @@ export interface RoutingOperation extends HealthOperation {
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
   /** When the last of them was asked. */
-  laggedAt?: number;
+  laggedAt: number | undefined;
+  readonly lagsAsOf: number | undefined;
   /** The endpoint to which it began to log in while it waited for the shared state. */
-  preselected?: HealthEndpoint | undefined;
+  preselected: HealthEndpoint | undefined;
   attempts: number;
   /** The endpoints that were tried and failed. */
   tried: readonly string[];

@@ -49,7 +49,7 @@ export interface SessionContext {
  * socket or started the timer, so an unwrapped listener would query with that code's settings.
  */
 export function inSession<Args extends unknown[], T>(
-  client: { readonly currentSession?: SessionContext },
+  client: { readonly currentSession: SessionContext | undefined },
   listener: (...args: Args) => T,
   session?: object,
 ): (...args: Args) => T {
@@ -67,7 +67,7 @@ export function inSession<Args extends unknown[], T>(
  * @param own the settings of the transaction or reservation
  */
 export function settingsGuard(
-  { currentSession }: { readonly currentSession?: SessionContext },
+  { currentSession }: { readonly currentSession: SessionContext | undefined },
   own: SessionSettings | undefined,
 ): () => UsageError | undefined {
   const atFirst = currentSession?.get()?.defaults.settings?.key;

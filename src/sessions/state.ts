@@ -35,7 +35,7 @@ export interface BookmarkSettings extends FailoverSettings {
 
 /** The parts of a client that sessions use. */
 export interface SessionClient extends FailoverClient {
-  currentSession?: SessionContext;
+  currentSession: SessionContext | undefined;
   /** How many calls wait for the microtask in which they start (`deferred-call.ts`). */
   deferredCalls: number;
   readonly settings: BookmarkSettings;

@@ -57,6 +57,13 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     startedAt: Infinity,
 
     counts: { syncs: 0, failures: 0, granted: 0 },
+    cached: undefined,
+    untranslated: undefined,
+    syncingSince: undefined,
+    coldFor: undefined,
+    lastRoleCommand: undefined,
+    timer: undefined,
+    refusal: undefined,
   };
 }
 
@@ -72,6 +79,11 @@ export function createEndpointSharedState(): EndpointSharedState {
     needsProbe: false,
     removedForAll: false,
     isIsolatedHere: false,
+    adopted: undefined,
+    granted: undefined,
+    trial: undefined,
+    roleAt: undefined,
+    rejectedClaim: undefined,
   };
 }
 

@@ -38,9 +38,9 @@ export interface SharingClient extends CallClient {
   /** The shared state; `undefined`: there is no store. */
   readonly sharedState: SharedState | undefined;
   /** Writes the warnings that have waited for a sync. */
-  checkFaults?: () => void;
+  checkFaults: (() => void) | undefined;
   /** Called when a snapshot has been applied. */
-  afterSnapshot?: () => void;
+  afterSnapshot: (() => void) | undefined;
   /** Syncs for an operator: ahead of the schedule if `isUrgent`. Never rejects. */
   refreshSharedState?(scope: SharingScope, isUrgent: boolean): Promise<void>;
   /** Work to be done once the background work of a request is over. Never rejects. */
@@ -75,16 +75,16 @@ export interface SharedState {
   readonly sync: (client: SharingClient, share: SharedState) => Promise<void>;
   /** The name under which this process reports, drawn at random with the first report. */
   reporter: string;
-  cached?: CachedSnapshot | undefined;
+  cached: CachedSnapshot | undefined;
   /** The last snapshot, under the ids that the store gave it (`server-identity.ts`). */
-  untranslated?: Snapshot;
+  untranslated: Snapshot | undefined;
   /** When the next sync is due; `-Infinity`: with the first call. */
   dueAt: number;
   /**
    * When the sync under way began; `undefined`: none is. The promise is not kept, because it
    * belongs to one request.
    */
-  syncingSince?: number | undefined;
+  syncingSince: number | undefined;
   /** When the last sync began, and when the last sync that was answered began. */
   syncedAt: number;
   answeredAt: number;
@@ -93,7 +93,7 @@ export interface SharedState {
    * has arrived yet.
    */
   coldUntil: number;
-  coldFor?: number | undefined;
+  coldFor: number | undefined;
   circuit: Circuit;
   /** The circuit breaker of the store has opened, and no sync has succeeded since. */
   isStoreLost: boolean;
@@ -109,7 +109,7 @@ export interface SharedState {
    * The last command about roles that was applied. A store that lost its data numbers them anew,
    * under a new `origin`.
    */
-  lastRoleCommand?: { readonly origin: string; readonly number: number } | undefined;
+  lastRoleCommand: { readonly origin: string; readonly number: number } | undefined;
   /** The number of the latest record of decisions that this process has seen; 0: none. */
   decisionNumber: number;
   /** The `origin` of the store when its record last had this process's primary. */
@@ -119,7 +119,7 @@ export interface SharedState {
   /** Which process monitors the endpoints for all, where a lease elects one. */
   prober: "mine" | "theirs" | "none";
   leaseAt: number;
-  timer?: Timer | undefined;
+  timer: Timer | undefined;
   /** When the last call was made. */
   calledAt: number;
   /** Whether the store has recorded a report of this process. */
@@ -129,7 +129,7 @@ export interface SharedState {
   /** How many syncs in a row have kept the interval. */
   regularSyncs: number;
   /** The last refusal of a write that an event has reported. */
-  refusal?: string | undefined;
+  refusal: string | undefined;
   /** When the first sync began. */
   startedAt: number;
   readonly counts: ShareCounts;
@@ -147,15 +147,15 @@ export interface EndpointSharedState {
   /** The recorded changes, with their ages in the last snapshot. */
   changes: readonly StateChange[];
   /** What the last snapshot led to here. */
-  adopted?: AdoptedState | undefined;
+  adopted: AdoptedState | undefined;
   /** The token of the last trial that was granted to this process, and whether it still runs. */
-  granted?: { readonly token: number; isRunning: boolean } | undefined;
+  granted: { readonly token: number; isRunning: boolean } | undefined;
   /** When the attempts that have failed in a row began. */
   failingSince: number;
   /** The result of a claimed trial, until the store has received it. */
-  trial?: { readonly token: number; readonly passed: boolean } | undefined;
+  trial: { readonly token: number; readonly passed: boolean } | undefined;
   /** When the role was reported by others. Such a role is not reported again. */
-  roleAt?: number | undefined;
+  roleAt: number | undefined;
   /** When the replication lag was measured, here or elsewhere. */
   lagAt: number;
   /** Whether the lag was measured here. */
@@ -169,7 +169,7 @@ export interface EndpointSharedState {
   /** Others report something else than the endpoint said here: it has to be probed. */
   needsProbe: boolean;
   /** The last claim that was checked, and when. */
-  rejectedClaim?: { readonly claim: string; readonly at: number } | undefined;
+  rejectedClaim: { readonly claim: string; readonly at: number } | undefined;
   /** A command removed the endpoint in all processes. */
   removedForAll: boolean;
   /** An operator isolated the endpoint in this process. A release elsewhere does not end that. */

@@ -19,10 +19,10 @@ const NO_ROWS: Answer = { rows: [], fields: [], rowsAffected: 0 };
 /** The rows of one statement, fetched on demand. */
 export class SqlCursor {
   /** Whether DECLARE takes it. Any other statement, such as a write or an EXPLAIN, is run as it is, and its rows are held. */
-  declare readonly isQuery: boolean;
+  readonly isQuery: boolean;
   /** What stands before the statement, and shifts the position of its errors. */
-  declare readonly prefix: string;
-  declare readonly name: string;
+  readonly prefix: string;
+  readonly name: string;
   #whole = NO_ROWS;
   #taken = 0;
 

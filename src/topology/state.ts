@@ -38,8 +38,8 @@ export interface TopologyClient extends PoolClient {
   readonly endpoints: ReadonlyMap<string, TopologyEndpoint>;
   readonly replicationPositions: ReplicationPositions;
   /** One for all requests, whose probes would otherwise wait for each other. Absent: no claim was held. */
-  firstRound?: FirstRound;
-  afterTopologyChange?: () => void;
+  firstRound: FirstRound | undefined;
+  afterTopologyChange: (() => void) | undefined;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -51,13 +51,13 @@ export interface TopologyEndpoint extends PoolEndpoint {
   answeredAt: number;
   readonly shared: { readonly probedAt: number };
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
-  withheldClaim?: WithheldClaim | undefined;
+  withheldClaim: WithheldClaim | undefined;
   /** By the shared state it may not follow the primary. That counts until it has answered a check. */
-  mayBeOutdated?: boolean;
+  mayBeOutdated: boolean;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
   /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */
-  presumption?: "askWithCall" | "askFirst";
+  presumption: "askWithCall" | "askFirst" | undefined;
   /** How far its changes had come, while it is the primary. */
   positionHistory: PositionHistory;
   /**
@@ -65,15 +65,15 @@ export interface TopologyEndpoint extends PoolEndpoint {
    */
   readonly positions: Map<string, ReplicationPosition>;
   /** What the store knows of its timeline as a replica. */
-  follows?: FollowedTimeline | undefined;
+  follows: FollowedTimeline | undefined;
   /** The role in which it was asked for its position and reported none. */
-  reportsNoPosition?: Member["role"] | false;
+  reportsNoPosition: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */
-  missedBookmark?: MissedBookmark | undefined;
+  missedBookmark: MissedBookmark | undefined;
   /**
    * The last status report while it got no calls because of its role; `undefined`: there was none.
    */
-  rejoinStatus?: RejoinStatus | undefined;
+  rejoinStatus: RejoinStatus | undefined;
   /** Why its last attempt failed; `undefined`: it has answered since, or was not asked yet. */
   lastError: LastError | undefined;
 }

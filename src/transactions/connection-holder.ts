@@ -36,10 +36,10 @@ type HolderTerms = Pick<
 /** For the fields without a comment see `PinnedConnection`. */
 export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> extends LeaseHolder
   implements PinnedConnection {
-  declare readonly scope: SessionScope;
-  declare readonly client: SessionClient;
-  declare readonly terms: Terms;
-  declare readonly needsPrimary: boolean;
+  readonly scope: SessionScope;
+  readonly client: SessionClient;
+  readonly terms: Terms;
+  readonly needsPrimary: boolean;
   endpoint: HealthEndpoint | undefined;
   writes: boolean | undefined;
   isOpening = false;

@@ -76,7 +76,7 @@ export async function reserve(scope: SessionScope, terms: ReserveTerms): Promise
 /** One reserved connection. Runs one statement after the other. */
 export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Resolves when the connection is gone: to the reason, or to `undefined` after a release. */
-  declare readonly closed: Promise<HoldfastError | undefined>;
+  readonly closed: Promise<HoldfastError | undefined>;
   /** Called with each notification (`LISTEN`). */
   readonly listeners: Set<(notification: Notification) => void> = new Set();
   /** Called with each notice of the server. */

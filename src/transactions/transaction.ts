@@ -45,8 +45,8 @@ interface AskedStatement extends QueuedStatement {
 
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
-  declare readonly client: SessionClient;
-  declare readonly connection: TransactionConnection;
+  readonly client: SessionClient;
+  readonly connection: TransactionConnection;
   #savepoints: Savepoints | undefined;
   /** Whether a statement may have taken a lock of the session. */
   #hasLocked = false;

@@ -46,6 +46,12 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     roundAt: -Infinity,
     subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
     counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0 },
+    searcher: undefined,
+    lostPrimary: undefined,
+    searchingSince: undefined,
+    atBegin: undefined,
+    untriedAt: undefined,
+    nextRoundTimer: undefined,
   };
 }
 
@@ -108,6 +114,7 @@ export function joinQueue(
     bytes: isCounted(policy) ? sizeOf(operation) : 0,
     until,
     state: "waiting",
+    wake: undefined,
     onAbandoned: () => leaveQueue(client, call),
   };
   client.requestWatchdog?.sweep(operation.now);

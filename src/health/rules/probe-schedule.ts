@@ -45,7 +45,7 @@ export const FIRST_CALL_MS = 1_000;
 /** The scheduled checks of one endpoint so far. */
 export interface ProbeHistory {
   /** The start of the check under way, and the end of the last one. */
-  runningSince?: number | undefined;
+  runningSince: number | undefined;
   endedAt: number;
   /** When the endpoint last came into doubt. */
   doubtedAt: number;
@@ -84,6 +84,7 @@ export function noProbes(): ProbeHistory {
     doubtedAt: -Infinity,
     requestedAt: Infinity,
     jitter: 1,
+    runningSince: undefined,
   };
 }
 

@@ -28,7 +28,7 @@ export interface LaneOperation {
   readonly pinnedConnection: object | undefined;
   readonly signal: object | undefined;
   readonly native: { readonly owner?: object | undefined } | undefined;
-  readonly isolate?: object | undefined;
+  readonly isolate: object | undefined;
   readonly hedge: object | undefined;
 }
 

@@ -63,15 +63,15 @@ export interface PipeliningPool {
 const RESOLVED: Promise<void> = Promise.resolve();
 
 export class Pipeline implements PipelineReceiver {
-  declare readonly lease: Lease;
-  declare readonly lane: Lane;
+  readonly lease: Lease;
+  readonly lane: Lane;
   /** The deadline of the first statement. */
-  declare readonly until: number;
+  readonly until: number;
   /** The expected server time of all statements. */
-  declare costMs: number;
+  costMs: number;
   checksWithoutAnswer = 0;
   /** When the first statement was sent, in the members' own time. */
-  declare readonly beganAt: number;
+  readonly beganAt: number;
   /** When the last answer came, in that time: the server began the next statement then. */
   answeredAt: number | undefined = undefined;
   /** How long the first answer took. */

@@ -34,7 +34,7 @@ export class Pipelines {
    * Writes only on request: one that waits for a row lock holds up unrelated ones, which cannot be moved. Never where the
    * order is kept: after a migration an outdated statement runs again, later than those behind it.
    */
-  declare readonly takesWrites: boolean;
+  readonly takesWrites: boolean;
   readonly delays: AnswerDelays = new AnswerDelays();
   /** How many texts had their first run here, and the cost of new reads taken together. */
   newTexts = 0;

@@ -23,7 +23,7 @@ const RENEW_RATIO = 0.2;
 /** An endpoint, as far as these rules need it. */
 export interface Measured {
   readonly member: Member;
-  readonly measuredAt?: number;
+  readonly measuredAt: number | undefined;
   readonly shared: { readonly lagAt: number; readonly probedAt: number };
 }
 
