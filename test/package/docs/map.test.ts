@@ -1,5 +1,5 @@
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { ROOT } from "../../../scripts/step.ts";
 
@@ -29,6 +29,24 @@ describe("src/README.md", () => {
     const steps = path?.split(" → ") ?? [];
     expect(steps.length).toBe(6);
     for (const step of steps) expect(map).toMatch(new RegExp(`^\\| ${step} `, "m"));
+  });
+});
+
+describe("adapters/README.md", () => {
+  const page = readFileSync(join(ROOT, "adapters/README.md"), "utf8");
+  const cwd = join(ROOT, "adapters");
+
+  test("names every adapter", () => {
+    const folders = globSync("*/*/", { cwd }).map((path) => basename(path));
+    expect(folders).toContain("redis");
+    expect(folders.filter((name) => !page.includes(`${name}/\``))).toEqual([]);
+  });
+
+  test("mentions only files and folders that exist", () => {
+    const mentioned = page.match(/(?<=`)[\w./-]+(?:\.ts|\.md|\/)(?=`)/g) ?? [];
+    expect(mentioned.length).toBeGreaterThan(40);
+    expect(mentioned.filter((path) => globSync(`{.,..,*}/${path}`, { cwd }).length === 0))
+      .toEqual([]);
   });
 });
 

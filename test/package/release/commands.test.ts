@@ -4,7 +4,12 @@ import { expect, test } from "vitest";
 import { ROOT } from "../../../scripts/step.ts";
 import { BEFORE_RELEASE, IN_CI } from "./commands.ts";
 
-const DOCUMENTS = ["*.md", "{docs,src,adapters}/**/*.md", "examples/*/README.md", "wrangler.toml"];
+const DOCUMENTS = [
+  "*.md",
+  "{docs,src,adapters}/**/*.md",
+  "{test,examples/*}/README.md",
+  "wrangler.toml",
+];
 
 const textOf = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 

@@ -1,5 +1,5 @@
 /**
- * The tables of a run, for `docs/matrix.md` and `CONTRIBUTING.md`.
+ * The tables of a run, for `docs/matrix.md` and `test/README.md`.
  */
 
 import type { PageTable } from "../../../scripts/page-table.ts";
@@ -62,7 +62,7 @@ function note({ meaning, runtimes, because }: Difference, index: number): readon
 
 /** Every generated table. */
 export function matrixTables(entries: readonly Entry[]): readonly PageTable[] {
-  const place = { page: "CONTRIBUTING.md", script };
+  const place = { page: "test/README.md", script };
   return [cellTable(entries), {
     ...place,
     name: "faults",
