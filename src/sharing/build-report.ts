@@ -70,12 +70,6 @@ function endpointReportOf(
   now: number,
 ): EndpointReport {
   const { member, shared } = endpoint;
-  const { role, generation, confirmedAt } = member;
-  // Only the primary's report shows whether a replica follows it.
-  const isJudged = endpoint.mayBeOutdated !== true ||
-    client.topology.members.some((one) => one.role === "primary" && one.said !== undefined);
-  const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
-    (role === "primary" || (role === "replica" && member.claim === undefined));
   const lag = lagReportOf(sharedState, endpoint, now);
   // A replica that is down becomes outdated by a promotion, without a report of its own.
   const decidedAt = client.topology.decision?.at ?? -Infinity;
@@ -86,14 +80,30 @@ function endpointReportOf(
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
     ...followedBy(member, decidedAt),
-    ...(isBarred(role) && !isInDoubt(client.topology, member) && member.said &&
+    ...(isBarred(member.role) && !isInDoubt(client.topology, member) && member.said &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
-    ...(knowsRole && {
-      role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
-    }),
+    ...confirmedRoleOf(client, endpoint, now),
     ...(lag && { lag }),
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
+  };
+}
+
+/** The endpoint's role, if this process has heard it from the server itself. */
+function confirmedRoleOf(
+  { topology }: SharingClient,
+  { member, shared, mayBeOutdated }: SharingEndpoint,
+  now: number,
+): Pick<EndpointReport, "role"> {
+  const { role, generation, confirmedAt } = member;
+  // Only the primary's report shows whether a replica follows it.
+  const isJudged = mayBeOutdated !== true ||
+    topology.members.some((one) => one.role === "primary" && one.said !== undefined);
+  const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
+    (role === "primary" || (role === "replica" && member.claim === undefined));
+  if (!knowsRole) return {};
+  return {
+    role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
   };
 }
 

@@ -81,26 +81,40 @@ export function proposedDecisions(
   { cached }: SharedState,
 ): ReadonlyMap<string, Decision> {
   const { topology, topology: { decision, disputed } } = client;
-  const proposed = new Map<string, Decision>();
+  const nothing = new Map<string, Decision>();
   if (cached === undefined || decision === undefined || disputed || !decides(client)) {
-    return proposed;
+    return nothing;
   }
   const record = recordIn(topology, cached.endpoints);
-  const { role, claim, said, absence, bar } = findMember(topology, decision.id) ?? {};
-  // Only what the primary itself has confirmed is proposed.
-  if (role !== "primary" || claim === undefined || absence || bar) return proposed;
-  if (!isStorable(decision)) return proposed;
+  const chosen = findMember(topology, decision.id);
+  if (chosen === undefined || !isConfirmedPrimary(chosen) || !isStorable(decision)) return nothing;
   const isRecorded = record.primary !== undefined &&
     isSamePrimary(topology, decision, record.primary);
-  if (!isRecorded && (said?.at ?? 0) < (record.primary?.at ?? -Infinity)) return proposed;
-  for (const member of topology.members) {
+  if (!isRecorded && isOlderThanRecord(chosen, record)) return nothing;
+  const bars = unrecordedBars(topology, record);
+  const { id, ...primary } = decision;
+  return isRecorded && bars.size === 0 ? bars : bars.set(id, primary);
+}
+
+/** A primary is proposed only if the server itself has confirmed the role, and still answers. */
+function isConfirmedPrimary({ role, claim, absence, bar }: Member): boolean {
+  return role === "primary" && claim !== undefined && !absence && !bar;
+}
+
+/** Whether the member's last report is from before the decision for the recorded primary. */
+function isOlderThanRecord({ said }: Member, { primary }: DecisionRecord): boolean {
+  return (said?.at ?? 0) < (primary?.at ?? -Infinity);
+}
+
+function unrecordedBars({ members }: Topology, record: DecisionRecord): Map<string, Decision> {
+  const bars = new Map<string, Decision>();
+  for (const member of members) {
     const own = currentBar(member);
     if (own !== undefined && isStorable(own) && lacksBar(record, member.endpoint.id, own)) {
-      proposed.set(member.endpoint.id, own);
+      bars.set(member.endpoint.id, own);
     }
   }
-  const { id, ...primary } = decision;
-  return isRecorded && proposed.size === 0 ? proposed : proposed.set(id, primary);
+  return bars;
 }
 
 /** A connector of the user's may report identifiers that the store would drop. They would be proposed for ever. */

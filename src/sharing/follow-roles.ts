@@ -11,6 +11,7 @@ import { applyDecisions } from "./decisions.ts";
 import { memberId } from "./host-entries.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { isBarred } from "../model/role-event.ts";
+import type { Member } from "../model/topology.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
 import { requestProbe } from "../health/probes/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -80,17 +81,27 @@ function noteOutdated(
   if (endpoint === undefined || !isUnasked(endpoint)) return;
   const { decision } = client.topology;
   if (endpoint.member.role === "outdated" && decision === undefined) return;
-  const { role: believed, endpoint: declared } = endpoint.member;
-  const isReplaced = (role?.role ?? declared.role) === "primary" && believed !== "primary" &&
-    declared.access !== "readOnly" && (role !== undefined || declared.host === undefined);
+  const { member } = endpoint;
   const isNew = endpoint.mayBeOutdated !== true;
-  endpoint.mayBeOutdated = outdated === true || isReplaced || isBarred(believed);
-  // One that does not answer is left to the store's trials.
+  endpoint.mayBeOutdated = outdated === true || isFormerPrimary(member, role) ||
+    isBarred(member.role);
+  // An endpoint that does not answer is left to the store's trials.
   if (isNew && endpoint.mayBeOutdated && phase === "closed" && suspectSince === undefined) {
-    for (const one of client.endpoints.values()) {
-      if (one === endpoint || (one.member.role === "primary" && isUnasked(one))) {
-        requestProbe(client, one);
-      }
+    probeWithPrimary(client, endpoint);
+  }
+}
+
+/** Whether the store, or else the configuration, names a member as the primary that has another role here. */
+function isFormerPrimary({ role, endpoint }: Member, stored: CachedEndpoint["role"]): boolean {
+  return (stored?.role ?? endpoint.role) === "primary" && role !== "primary" &&
+    endpoint.access !== "readOnly" && (stored !== undefined || endpoint.host === undefined);
+}
+
+/** Probes the endpoint, and a primary that has not been probed: their timelines have to be compared. */
+function probeWithPrimary(client: SharingClient, endpoint: SharingEndpoint): void {
+  for (const one of client.endpoints.values()) {
+    if (one === endpoint || (one.member.role === "primary" && isUnasked(one))) {
+      requestProbe(client, one);
     }
   }
 }

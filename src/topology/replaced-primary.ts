@@ -11,7 +11,7 @@ import { isBarred } from "../model/role-event.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { Member, Topology } from "../model/topology.ts";
 import { isReached } from "../pool/reached.ts";
-import type { TopologyClient } from "./state.ts";
+import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
 /** Applies a change of the topology. `isAssigned`: an operator or a failover made it. */
 export function noteReplacedPrimaries(
@@ -23,27 +23,12 @@ export function noteReplacedPrimaries(
   const present = members.map(reportAsPrimary).find((report) => report !== undefined);
   for (const member of members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
-    const was = findMember(before, member.endpoint.id);
-    if (endpoint === undefined || was === undefined) continue;
+    const previous = findMember(before, member.endpoint.id);
+    if (endpoint === undefined || previous === undefined) continue;
     const last = endpoint.lastAsPrimary;
     const report = reportAsPrimary(member);
-    const losesRole = isBarred(member.role) && !isBarred(was.role);
-    if (losesRole || isOtherHistory(last?.report, report ?? present)) {
-      const learnedAt = client.runtime.clock.now();
-      // A further address of the primary may lead to the new one already.
-      const isWhole = losesRole && member.endpoint.access === "readWrite";
-      const isPlanned = losesRole && isSwitchover(was, isAssigned);
-      endpoint.lastAsPrimary = undefined;
-      endpoint.replacement = {
-        learnedAt,
-        oldServer: last?.report.server,
-        newServer: (losesRole ? present : member.said?.report)?.server,
-        boundBy: isWhole ? learnedAt : last?.at ?? -Infinity,
-        isWhole,
-        isPlanned,
-        hadStopped: isPlanned || (was.absence !== undefined && !isReached(endpoint)),
-      };
-      if (was.role === "primary" && !losesRole) endpoint.pool.clear("role changed");
+    if (hasLostRole(previous, member) || isOtherHistory(last?.report, report ?? present)) {
+      recordReplacement(client, endpoint, { previous, member, present }, isAssigned);
     } else if (report && last === undefined && report.server === endpoint.replacement?.oldServer) {
       // The old primary is the primary again.
       endpoint.replacement = undefined;
@@ -52,6 +37,44 @@ export function noteReplacedPrimaries(
       endpoint.lastAsPrimary = { report, at: member.absence?.at ?? member.said?.at ?? 0 };
     }
   }
+}
+
+/** One member before and after a change of the topology. */
+interface MemberChange {
+  readonly previous: Member;
+  readonly member: Member;
+  /** The report of the server that is the primary after the change. */
+  readonly present: RoleReport | undefined;
+}
+
+/** Records that the endpoint's open connections may lead to a primary that has been replaced. */
+function recordReplacement(
+  client: TopologyClient,
+  endpoint: TopologyEndpoint,
+  { previous, member, present }: MemberChange,
+  isAssigned: boolean,
+): void {
+  const learnedAt = client.runtime.clock.now();
+  const last = endpoint.lastAsPrimary;
+  const losesRole = hasLostRole(previous, member);
+  // A `readOnly` or `writeOnly` address of the old primary may lead to the new primary already.
+  const isWhole = losesRole && member.endpoint.access === "readWrite";
+  const isPlanned = losesRole && isSwitchover(previous, isAssigned);
+  endpoint.lastAsPrimary = undefined;
+  endpoint.replacement = {
+    learnedAt,
+    oldServer: last?.report.server,
+    newServer: (losesRole ? present : member.said?.report)?.server,
+    boundBy: isWhole ? learnedAt : last?.at ?? -Infinity,
+    isWhole,
+    isPlanned,
+    hadStopped: isPlanned || (previous.absence !== undefined && !isReached(endpoint)),
+  };
+  if (previous.role === "primary" && !losesRole) endpoint.pool.clear("role changed");
+}
+
+function hasLostRole(previous: Member, member: Member): boolean {
+  return isBarred(member.role) && !isBarred(previous.role);
 }
 
 function reportAsPrimary({ role, said }: Member): RoleReport | undefined {

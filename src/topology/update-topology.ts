@@ -16,7 +16,7 @@ import {
 } from "../model/topology.ts";
 import { followTopology } from "./replication-positions.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
-import type { TopologyClient } from "./state.ts";
+import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
 export function updateTopology(
   client: TopologyClient,
@@ -45,16 +45,7 @@ export function updateTopology(
       to: shownRole(client.topology, member),
     };
     if (shown.from !== shown.to) changes.push({ type: "role", endpoint: endpoint.id, ...shown });
-    const from = endpoint.member.role;
-    const isMoved = from === member.role && hasMoved(endpoint.member, member);
-    endpoint.member = member;
-    // Open sessions still lead to the server before.
-    if (isMoved) endpoint.pool.clear("role changed");
-    if (from === member.role) continue;
-    // Its lag from before the promotion must not keep reads away from it.
-    if (member.role !== "replica") member.load.lagMs = undefined;
-    // Sessions opened under the old role must not serve the new one (AWS and Npgsql do the same).
-    if (from !== "unknown") endpoint.pool.clear("role changed");
+    setMember(endpoint, member);
   }
   noteReplacedPrimaries(client, before, isOrdered(event));
   // Events come last: between two changes, a listener would see a cluster without a primary and
@@ -62,6 +53,20 @@ export function updateTopology(
   for (const change of changes) client.bus.emit(change);
   if (history !== undefined) client.bus.emit(history);
   client.afterTopologyChange?.();
+}
+
+/** Gives the endpoint its new member, and drops the connections and the lag that no longer apply. */
+function setMember(endpoint: TopologyEndpoint, member: Member): void {
+  const from = endpoint.member.role;
+  const isMoved = from === member.role && hasMoved(endpoint.member, member);
+  endpoint.member = member;
+  // Open sessions still lead to the server before.
+  if (isMoved) endpoint.pool.clear("role changed");
+  if (from === member.role) return;
+  // Its lag from before the promotion must not keep reads away from it.
+  if (member.role !== "replica") member.load.lagMs = undefined;
+  // Sessions opened under the old role must not serve the new one (AWS and Npgsql do the same).
+  if (from !== "unknown") endpoint.pool.clear("role changed");
 }
 
 /** What a client that has met no primary knows of the last one from its store. */

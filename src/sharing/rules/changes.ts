@@ -61,9 +61,10 @@ function changeOf(
   endpoint: SharedEndpoint,
   was: SharedEndpoint,
   cluster: Cluster,
-  { event, now, rules }: Step,
+  step: Step,
 ): NewChange | undefined {
-  const { id, circuit, removed, heldSince, suspicion, accusers, answeredAt = -Infinity } = endpoint;
+  const { now } = step;
+  const { id, circuit, removed, suspicion, answeredAt = -Infinity } = endpoint;
   const changes = changesOf(cluster, id);
   const open = openChange(changes);
   const isIsolated = removed === true || circuit.phase === "isolated";
@@ -71,22 +72,44 @@ function changeOf(
     return [isIsolated ? "isolated" : "released", BY_OPERATOR];
   }
   if (isIsolated) return undefined;
-  const told = event.type === "report"
-    ? event.report.endpoints.find((one) => one.id === id)
-    : undefined;
-  const outSince = circuit.phase === "open" ? circuit.since : heldSince;
-  const isDown = outSince !== undefined || failsAgain(endpoint, told, now) ||
-    (accusers.every(({ lastAt }) => lastAt >= answeredAt) &&
-      findDown(endpoint, cluster.fleet, now, rules) !== undefined);
+  const isDown = isInOutage(endpoint, cluster, step);
   if (open !== undefined) {
     const isBack = !isDown && suspicion === undefined &&
       answeredAt > Math.min(open.at + 1, now - 1);
     return isBack ? ["back", "it answers again"] : undefined;
   }
-  if (!isDown) return undefined;
-  const since = Math.min(was.suspicion?.since ?? now, outSince ?? now);
-  const at = Math.max(since, answeredAt, changes[0]?.at ?? since);
-  return ["down", told?.failure ?? was.suspicion?.failure ?? "it does not answer", at];
+  return isDown ? startOfOutage(endpoint, was, changes[0], step) : undefined;
+}
+
+function isInOutage(endpoint: SharedEndpoint, { fleet }: Cluster, step: Step): boolean {
+  const { now, rules } = step;
+  const { accusers, answeredAt = -Infinity } = endpoint;
+  return outSince(endpoint) !== undefined || failsAgain(endpoint, reportOn(endpoint, step), now) ||
+    (accusers.every(({ lastAt }) => lastAt >= answeredAt) &&
+      findDown(endpoint, fleet, now, rules) !== undefined);
+}
+
+/** An outage dates from the first suspicion, but not from before the last answer or the last change. */
+function startOfOutage(
+  endpoint: SharedEndpoint,
+  { suspicion }: SharedEndpoint,
+  lastChange: StoredChange | undefined,
+  step: Step,
+): NewChange {
+  const since = Math.min(suspicion?.since ?? step.now, outSince(endpoint) ?? step.now);
+  const at = Math.max(since, endpoint.answeredAt ?? since, lastChange?.at ?? since);
+  const failure = reportOn(endpoint, step)?.failure ?? suspicion?.failure;
+  return ["down", failure ?? "it does not answer", at];
+}
+
+/** Since when the endpoint's circuit is open, or the endpoint is held in use although it is down. */
+function outSince({ circuit, heldSince }: SharedEndpoint): number | undefined {
+  return circuit.phase === "open" ? circuit.since : heldSince;
+}
+
+/** What the step's event reports about the endpoint. */
+function reportOn({ id }: SharedEndpoint, { event }: Step): EndpointReport | undefined {
+  return event.type === "report" ? event.report.endpoints.find((one) => one.id === id) : undefined;
 }
 
 function failsAgain(

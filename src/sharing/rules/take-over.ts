@@ -195,28 +195,18 @@ function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
   const { id, system = topology.system, generation, at } = primary;
   const target = findMember(topology, id) as Member;
   const members = topology.members.map((before): Member => {
-    const isStale = (before.said?.at ?? Infinity) <= at;
-    if (before === target) {
-      const isReported = before.claim?.generation === generation && before.system === system;
-      const absence = (before.absence?.at ?? at) > at ? before.absence : undefined;
-      return {
-        ...before,
-        ...(!isReported && NO_REPORT),
-        role: "primary",
-        system,
-        generation,
-        timeline: generation,
-        absence,
-      };
-    }
-    const m = isStale && before.claim && !before.absence ? { ...before, ...NO_REPORT } : before;
-    if (m.bar !== undefined) return asBarred(m, m.bar, primary);
-    if (isForeign(primary, m)) return { ...m, role: "foreign" };
-    if (m.role === "primary" && areRivals(m, target)) {
-      return { ...m, role: m.confirmedAt === undefined ? "unknown" : "outdated" };
-    }
-    const isElsewhere = isBehind(m, generation) || (m.timeline ?? 0) > generation;
-    return m.role === "replica" && isElsewhere ? { ...m, role: "outdated" } : m;
+    if (before !== target) return asOtherThanPrimary(before, target, primary);
+    const isReported = before.claim?.generation === generation && before.system === system;
+    const absence = (before.absence?.at ?? at) > at ? before.absence : undefined;
+    return {
+      ...before,
+      ...(!isReported && NO_REPORT),
+      role: "primary",
+      system,
+      generation,
+      timeline: generation,
+      absence,
+    };
   });
   return {
     ...topology,
@@ -227,4 +217,18 @@ function withPrimary(topology: Topology, primary: PrimaryDecision): Topology {
     decision: primary,
     members,
   };
+}
+
+/** What becomes of another member when `target` is recorded as the primary. */
+function asOtherThanPrimary(before: Member, target: Member, primary: PrimaryDecision): Member {
+  const { generation, at } = primary;
+  const isStale = (before.said?.at ?? Infinity) <= at;
+  const member = isStale && before.claim && !before.absence ? { ...before, ...NO_REPORT } : before;
+  if (member.bar !== undefined) return asBarred(member, member.bar, primary);
+  if (isForeign(primary, member)) return { ...member, role: "foreign" };
+  if (member.role === "primary" && areRivals(member, target)) {
+    return { ...member, role: member.confirmedAt === undefined ? "unknown" : "outdated" };
+  }
+  const isOnOtherTimeline = isBehind(member, generation) || (member.timeline ?? 0) > generation;
+  return member.role === "replica" && isOnOtherTimeline ? { ...member, role: "outdated" } : member;
 }

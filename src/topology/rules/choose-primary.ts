@@ -49,6 +49,12 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   if (hasLost(older) && !hasLost(newer)) return newer;
   if (newer.bar?.reason === "replaced") return older;
   if (isSame && wasSeenThroughout(newer, older)) return newer;
+  return chosenByObservation(rivals);
+}
+
+/** Weighs what this client saw of the promotion against what the servers report now. */
+function chosenByObservation(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
   const reported = chosenByReports(rivals);
   const isSeen = wasSeenThroughout(older, newer);
   const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
@@ -89,30 +95,65 @@ function wasSeenThroughout(older: Member, newer: Member): boolean {
 function chosenByReports(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   if (followersLead(rivals) > 0) return newer;
-  const isFollowed = followersLead(rivals) < 0;
-  const lead = transactionsOf(older) - transactionsOf(newer);
-  const { position = Infinity, startedAt = NaN } = reportOf(older);
-  const { forkedAt = 0, hasWritten, isSubscriber } = reportOf(newer);
-  const hasRunSinceFork = startedAt < earliestFork(newer);
-  if (older.generation === newer.generation) {
-    if (isFollowed || lead >= 0) return older;
-    return forkedAt > (reportOf(older).forkedAt ?? 0) || !hasRunSinceFork ? newer : undefined;
-  }
-  // A standby has the subscriptions of its primary. This one was made to receive its rows.
+  if (older.generation === newer.generation) return chosenOnSameTimeline(rivals);
+  const { hasWritten, isSubscriber } = reportOf(newer);
+  // A standby has the subscriptions of its primary. A server with a subscription that the primary
+  // lacks was set up to receive the primary's rows by logical replication.
   if (isSubscriber === true && reportOf(older).isSubscriber === false) return older;
-  if (isRestored(newer) && lead > 0) return hasWritten === true ? undefined : older;
-  // Replicas that nobody has repointed return to an old primary.
-  const hasGoneOn = hasRunSinceFork || hasOutlivedFork(rivals);
-  const isSuccessor = lead < 0 && isInUse(newer) && !isRestored(newer) && !hasGoneOn;
-  if (isFollowed ? isSuccessor : !hasGoneOn || (!hasRunSinceFork && lead <= 0)) return newer;
-  if (!isInUse(newer)) {
-    if (isFollowed) return lead >= 0 && hasGoneOn ? older : undefined;
-    return lead > 0 && hasRunSinceFork && !isFenced(older, newer) ? older : undefined;
+  if (isRestored(newer) && transactionsLead(older, newer) > 0) {
+    return hasWritten === true ? undefined : older;
   }
-  if (isFenced(older, newer) && lead < 0 && (!isFollowed || isLasting(older))) return newer;
-  // A server that was frozen shows no break in its run, only that it has written nothing since.
-  const isThawed = !isFollowed && lead <= 0 && position - forkedAt <= THAWED_BYTES;
-  return isThawed && hasWritten === true ? newer : undefined;
+  return followersLead(rivals) < 0 ? chosenIfOlderIsFollowed(rivals) : chosenIfFollowersTie(rivals);
+}
+
+/** Both servers have the same timeline number, as two standbys have that were promoted separately. */
+function chosenOnSameTimeline(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  if (followersLead(rivals) < 0 || transactionsLead(older, newer) >= 0) return older;
+  const hasForkedLater = (reportOf(newer).forkedAt ?? 0) > (reportOf(older).forkedAt ?? 0);
+  return hasForkedLater || !hasRunSinceFork(rivals) ? newer : undefined;
+}
+
+/**
+ * More replicas stream from the older server. That alone does not decide, because replicas that
+ * nobody has repointed reconnect to an old primary when it comes back.
+ */
+function chosenIfOlderIsFollowed(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  const olderLead = transactionsLead(older, newer);
+  const olderRanOn = hasRunSinceFork(rivals) || hasOutlivedFork(rivals);
+  if (!isInUse(newer)) return olderLead >= 0 && olderRanOn ? older : undefined;
+  const wasFailover = !isRestored(newer) && !olderRanOn;
+  const wasCutover = isFenced(older, newer) && isLasting(older);
+  return olderLead < 0 && (wasFailover || wasCutover) ? newer : undefined;
+}
+
+/** The replicas favour neither server, or there are none. */
+function chosenIfFollowersTie(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  const olderLead = transactionsLead(older, newer);
+  const olderNeverStopped = hasRunSinceFork(rivals);
+  if (!olderNeverStopped && (olderLead <= 0 || !hasOutlivedFork(rivals))) return newer;
+  if (!isInUse(newer)) {
+    return olderLead > 0 && olderNeverStopped && !isFenced(older, newer) ? older : undefined;
+  }
+  if (isFenced(older, newer) && olderLead < 0) return newer;
+  const { position = Infinity } = reportOf(older);
+  const { forkedAt = 0, hasWritten } = reportOf(newer);
+  // A server that was frozen during the failover keeps its start time. The only sign of the freeze
+  // is that the server has written almost no WAL since the fork.
+  const olderWasFrozen = olderLead <= 0 && position - forkedAt <= THAWED_BYTES;
+  return olderWasFrozen && hasWritten === true ? newer : undefined;
+}
+
+/** How many more transaction ids `one` has used than `other`. */
+function transactionsLead(one: Member, other: Member): number {
+  return transactionsOf(one) - transactionsOf(other);
+}
+
+/** Whether the older server has been running without a restart since before the promotion. */
+function hasRunSinceFork({ older, newer }: Rivals): boolean {
+  return (reportOf(older).startedAt ?? NaN) < earliestFork(newer);
 }
 
 /** Whether the older one stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint. */
@@ -143,7 +184,7 @@ function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): bool
   if (isForeign(from, to)) {
     return isLasting(from) && isSubscriber !== true && (replicas.length === 0 || followers > 0);
   }
-  const lead = transactionsOf(from) - transactionsOf(to);
+  const lead = transactionsLead(from, to);
   if (lead === 0) return true;
   // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
   const isPromoted = forkedAt !== undefined || hasWritten === false ||

@@ -19,6 +19,8 @@ const LOST_AFTER_MS = 500;
 const LOST = "Writes that it acknowledged may be gone";
 const SAVE = ": save what is needed from the former server before it is rewound";
 
+type Loss = Pick<HistoryEventRecord, "lostTransactions" | "lostMs">;
+
 /** Records the primary's latest report, and since when no primary answers. */
 export function withLastPrimary(topology: Topology, now: number): Topology {
   const primaries = writersOf(topology).filter(({ role }) => role === "primary");
@@ -126,67 +128,90 @@ function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord 
   const former = before.lastPrimary;
   const next = after.lastPrimary;
   if (former === undefined || next === undefined) return undefined;
-  const [old, now] = [former.report, next.report];
-  const who = { type: "history", endpoint: next.id, from: former.id } as const;
-  const is = `Endpoint "${next.id}" is the primary`;
-  if (isForeign(old, now)) {
-    const because = `${is} with the system identifier ${now.system}; that of "${former.id}" was ` +
+  const [old, present] = [former.report, next.report];
+  const event = { type: "history", endpoint: next.id, from: former.id } as const;
+  const opening = `Endpoint "${next.id}" is the primary`;
+  if (isForeign(old, present)) {
+    const because =
+      `${opening} with the system identifier ${present.system}; that of "${former.id}" was ` +
       `${old.system}. An upgrade or a blue/green switch does that. Whatever was not copied to the ` +
       `new database is gone: the old one was last seen at ${placeOf(old)}`;
-    return { ...who, change: "otherSystem", because };
+    return { ...event, change: "otherSystem", because };
   }
-  if (old.generation === undefined || now.generation === undefined) return undefined;
-  if (old.generation === now.generation && old.server === now.server) return undefined;
-  const isOlder = now.generation < old.generation;
+  if (old.generation === undefined || present.generation === undefined) return undefined;
+  if (old.generation === present.generation && old.server === present.server) return undefined;
+  const isOlder = present.generation < old.generation;
   // Later writes may have gone through the same address to the new primary.
   const untilAt = former.id === next.id ? before.vacantSince ?? -Infinity : Infinity;
   const member = findMember(former.id === next.id ? before : after, former.id);
-  const lost = lossOf(former, member, untilAt, now);
+  const lost = lossOf(former, member, untilAt, present);
   if (!isOlder && lost === undefined) return undefined;
-  const { lostTransactions, lostMs } = lost ?? {};
+  const kept = placeOf({ ...present, position: keptPosition(old, present) ?? 0 });
+  const because =
+    `${opening} from ${kept}; "${former.id}" ${describeLastSeen(old, present, member)}. ` +
+    `${LOST}${describeAmounts(lost)}${SAVE}`;
+  return { ...event, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
+}
+
+function describeLastSeen(old: RoleReport, next: RoleReport, member: Member | undefined): string {
+  const position = Math.max(old.position ?? 0, toldToSessions(old, member));
+  // The last known position may be from before the lost writes, and would then mislead.
+  return position > (keptPosition(old, next) ?? 0)
+    ? `was last seen at ${placeOf({ ...old, position })}`
+    : `was on timeline ${old.generation}`;
+}
+
+function describeAmounts({ lostTransactions, lostMs }: Loss = {}): string {
   const amounts = [
     ...(lostTransactions === undefined ? [] : [`transactions: ${lostTransactions} or more`]),
     ...(lostMs === undefined ? [] : [`the last ${(lostMs / 1_000).toFixed(1)} s`]),
   ];
-  const has = (now.generation > old.generation ? now.forkedAt : undefined) ?? now.position ?? 0;
-  const position = Math.max(old.position ?? 0, toldToSessions(old, member));
-  // The last position that is known may be from before the writes in question.
-  const was = position > has
-    ? `was last seen at ${placeOf({ ...old, position })}`
-    : `was on timeline ${old.generation}`;
-  const because = `${is} from ${placeOf({ ...now, position: has })}; "${former.id}" ${was}. ` +
-    `${LOST}${amounts.length === 0 ? "" : ` (${amounts.join(", ")})`}${SAVE}`;
-  return { ...who, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
+  return amounts.length === 0 ? "" : ` (${amounts.join(", ")})`;
 }
 
 /**
- * `undefined`: nothing shows that the new primary lacks a write. The writes of `member` up to
- * `untilAt` went to the former one.
+ * How much the new primary lacks; `undefined`: nothing shows that it lacks a write. `member` is the
+ * former primary's endpoint, whose writes went to that server until the time `untilAt`.
  */
 function lossOf(
   { report: old, at }: LastPrimary,
   member: Member | undefined,
   untilAt: number,
-  { generation = 0, transactions = Infinity, forkedAt, position, replicatedAt }: RoleReport,
-): Pick<HistoryEventRecord, "lostTransactions" | "lostMs"> | undefined {
-  const isPromoted = generation > (old.generation ?? 0);
+  next: RoleReport,
+): Loss | undefined {
+  const { transactions = Infinity, replicatedAt } = next;
   const lostTransactions = (old.transactions ?? 0) - transactions;
-  const has = (isPromoted ? forkedAt : undefined) ?? position ?? Infinity;
   const { wroteAt = 0, acknowledgedAt = 0 } = member?.load ?? {};
-  // A pooler may have held a write that began earlier back for the new primary.
-  const isTimed = isPromoted && wroteAt > 0 && acknowledgedAt <= untilAt;
-  // Both times are by the former primary's clock.
+  // The time of the acknowledgement decides, because a pooler may have held back a write that began
+  // earlier, and sent it to the new primary.
+  const isTimed = isPromotion(old, next) && wroteAt > 0 && acknowledgedAt <= untilAt;
+  // `lastWriteAt` and `replicatedAt` are both by the former primary's clock.
   const lastWriteAt = (old.reportedAt ?? NaN) + wroteAt - at;
   const lostMs = isTimed ? Math.round(lastWriteAt - (replicatedAt ?? NaN)) : 0;
   const lost = {
     ...(lostTransactions > 0 ? { lostTransactions } : {}),
     ...(lostMs > LOST_AFTER_MS ? { lostMs } : {}),
   };
-  // After a promotion a session's position may include changes of others that were never acknowledged.
-  const isSetBack = !isPromoted && toldToSessions(old, member) - has > HEADER_BYTES;
-  const isShort = isSetBack || (old.position ?? 0) - has > IDLE_BYTES ||
-    (member?.absence?.position ?? 0) - has > HEADER_BYTES;
-  return isShort || Object.keys(lost).length > 0 ? lost : undefined;
+  return lacksWal(old, next, member) || Object.keys(lost).length > 0 ? lost : undefined;
+}
+
+/** Whether the former primary was seen at a WAL position that the new primary does not have. */
+function lacksWal(old: RoleReport, next: RoleReport, member: Member | undefined): boolean {
+  const kept = keptPosition(old, next) ?? Infinity;
+  // A session's position proves no loss after a promotion: it may include other sessions' changes
+  // that were never acknowledged.
+  if (!isPromotion(old, next) && toldToSessions(old, member) - kept > HEADER_BYTES) return true;
+  return (old.position ?? 0) - kept > IDLE_BYTES ||
+    (member?.absence?.position ?? 0) - kept > HEADER_BYTES;
+}
+
+/** The position up to which the new primary can have the former primary's WAL. */
+function keptPosition(old: RoleReport, next: RoleReport): number | undefined {
+  return isPromotion(old, next) ? next.forkedAt ?? next.position : next.position;
+}
+
+function isPromotion(old: RoleReport, next: RoleReport): boolean {
+  return (next.generation ?? 0) > (old.generation ?? 0);
 }
 
 /** The last position that the server of this report told a session; 0: none. */

@@ -25,11 +25,12 @@
 import {
   type AssumedLineage,
   generationOf,
+  type LastRoleReport,
   type Member,
   type Topology,
 } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
-import { isSameServer } from "./members.ts";
+import { isSameServer, reportOf } from "./members.ts";
 
 /**
  * How long an outdated replica must follow the primary before it gets reads again. One report is
@@ -56,6 +57,9 @@ const STUCK_AFTER_MS = 1_000;
 const FAR_BYTES = 2 ** 20;
 const FAR_MS = 10_000;
 
+/** What the reports show about the presumption that a replica follows the primary. */
+type Verdict = "proven" | "refuted";
+
 /**
  * Applies the report of a server that is a replica. The returned member has the role `replica` or
  * `outdated`.
@@ -67,101 +71,170 @@ export function asReplica(
   now: number,
 ): Member {
   const { epoch, generations } = topology;
-  const isStill = report.receivedPosition === member.said?.report.receivedPosition;
-  const updated: Member = {
-    ...member,
-    timeline: newestOf(member, report),
-    rightSince: undefined,
-    presumption: undefined,
-    stillSince: isStill ? member.stillSince ?? now : now,
-    confirmedAt: now,
-    said: { report, at: now },
-    claim: undefined,
-    absence: undefined,
-  };
+  const updated = withReplicaReport(member, report, now);
   const mayPresume = report.timeline === undefined && report.receivedPosition !== undefined &&
     (member.said === undefined || isPresumed(member, epoch));
   if (generations !== true) {
     const presumption = mayPresume ? { epoch: undefined, since: now } : undefined;
     return { ...updated, role: "replica", presumption };
   }
-  // A proof is recorded by raising the member's timeline to the primary's, because later reports
-  // may still show the control file's old timeline.
-  const timeline = updated.timeline && Math.max(updated.timeline, epoch);
-  const proven: Member = { ...updated, role: "replica", timeline };
-  if ((report.replayedTimeline ?? -1) >= epoch) return proven;
-  // One that only others have found outdated stays so, if it can show whom it follows.
-  const isKnown = (member.said ?? member.generation ?? report.receiving) !== undefined;
-  const role = member.role === "outdated" && isKnown ? member.role : "replica";
+  if ((report.replayedTimeline ?? -1) >= epoch) return asProven(updated, epoch);
+  const role = roleUntilProven(member, report);
   if (role === "replica" && !isBehind(updated, epoch)) return { ...updated, role };
-  if (role === "replica" || mayPresume) {
-    const verdict = mayPresume && judgePresumed(topology, member, report, now);
-    if (verdict === true) return proven;
-    return verdict ? { ...updated, role, presumption: verdict } : { ...updated, role: "outdated" };
-  }
+  if (mayPresume) {
+    const verdict = judgePresumed(topology, member, report, now);
+    if (verdict === "proven") return asProven(updated, epoch);
+    if (verdict !== "refuted") return { ...updated, role, presumption: verdict };
+  } else if (role === "outdated") return judgeOutdated(topology, member, report, now);
+  return { ...updated, role: "outdated" };
+}
+
+/** The member with the new report in it, before its role is decided. */
+function withReplicaReport(member: Member, report: RoleReport, now: number): Member {
+  const isAtSamePosition = report.receivedPosition === reportOf(member).receivedPosition;
+  return {
+    ...member,
+    timeline: newestOf(member, report),
+    rightSince: undefined,
+    presumption: undefined,
+    stillSince: isAtSamePosition ? member.stillSince ?? now : now,
+    confirmedAt: now,
+    said: { report, at: now },
+    claim: undefined,
+    absence: undefined,
+  };
+}
+
+/**
+ * Records the proof that a replica follows the primary by raising the member's timeline to the
+ * primary's, because later reports may still show the control file's old timeline.
+ */
+function asProven(member: Member, epoch: number): Member {
+  const { timeline } = member;
+  return { ...member, role: "replica", timeline: timeline ? Math.max(timeline, epoch) : timeline };
+}
+
+/**
+ * An outdated member keeps that role until it proves that it follows the primary. The exception is
+ * a member that only other clients have found outdated, and whose reports do not say whether it
+ * receives WAL: it could never give that proof.
+ */
+function roleUntilProven(member: Member, report: RoleReport): "replica" | "outdated" {
+  const isKnown = (member.said ?? member.generation ?? report.receiving) !== undefined;
+  return member.role === "outdated" && isKnown ? "outdated" : "replica";
+}
+
+/** Applies an outdated replica's report, and takes the replica back once it follows the primary. */
+function judgeOutdated(
+  topology: Topology,
+  member: Member,
+  report: RoleReport,
+  now: number,
+): Member {
+  const { epoch } = topology;
+  const updated = withReplicaReport(member, report, now);
   if (report.receiving !== true) return updated;
   if (report.timeline !== undefined) {
     if (report.timeline < epoch) return updated;
     // A server that was never seen as a primary has no writes of its own, so it need not wait.
-    if (member.generation === undefined) return proven;
+    if (member.generation === undefined) return asProven(updated, epoch);
   }
   // The comparison needs two positions of the replica, and this report has the first.
   if (isUnproven(updated) && !isUnproven(member)) return { ...updated, rightSince: now };
-  const follows = report.timeline !== undefined || followsByPosition(topology, member, report, now);
+  const follows = report.timeline === undefined
+    ? followsByPosition(topology, member, report, now)
+    : true;
   if (follows === undefined) return { ...updated, rightSince: member.rightSince };
   if (!follows) return updated;
   const followingSince = member.rightSince ?? now;
   return now - followingSince >= SURE_AFTER_MS
-    ? proven
+    ? asProven(updated, epoch)
     : { ...updated, rightSince: followingSince };
 }
 
 /**
- * Tests the presumption that a replica follows the primary. Returns `true` if the reports prove it,
- * `false` if it must be given up, and otherwise the presumption to keep until the next report.
+ * Tests the presumption that a replica follows the primary. If the reports neither prove nor refute
+ * it, returns the presumption to keep until the next report.
  */
 function judgePresumed(
   topology: Topology,
   member: Member,
   report: RoleReport,
   now: number,
-): boolean | AssumedLineage {
+): Verdict | AssumedLineage {
   const { epoch } = topology;
   const earlier = member.presumption?.epoch === epoch ? member.presumption : undefined;
   const since = earlier?.since ?? now;
   const primary = livingPrimary(topology);
   if (topology.lastPrimary === undefined) return { epoch: undefined, since };
   if (primary?.said?.report.position === undefined) return { epoch, since };
-  const hasRival = sourcesOf(topology).some((one) =>
-    one.said?.report.followers !== 0 && isOtherServer(one, primary)
-  );
-  // Nothing is presumed if a second primary may have replicas, or if this client saw the promotion.
-  if (hasRival || primary.claim?.wasReplica === true) return false;
-
-  const { position, forkedAt = -1, followers, reportedAt = NaN } = primary.said.report;
-  const { receivedPosition = 0, replicatedAt = -Infinity, receiving } = report;
-  const last = member.said?.report ?? report;
-  const before = last.receivedPosition ?? 0;
-  // Missing replication counts against the replica only if the primary answered between the
-  // replica's two reports. Otherwise the primary may be down.
-  const isBetween = primary.said.at >= (member.said?.at ?? -Infinity);
-  const isCutOff = receiving === last.receiving && (receiving === false || followers === 0);
-  if (isCutOff) return isBetween ? false : { epoch, since };
-  if (receivedPosition === position || keepsPace(member, report, primary, now) === true) {
-    return true;
+  if (needsProof(topology, primary)) return "refuted";
+  if (isCutOff(member, report, primary)) {
+    // Missing replication counts against the replica only if the primary answered between the
+    // replica's two reports. Otherwise the primary may be down.
+    return hasReportedSince(primary, member) ? "refuted" : { epoch, since };
   }
-  if (isBetween && before > position && now - since >= IN_TRANSIT_MS) return false;
-  if (receivedPosition > position) return { epoch, since };
+  return judgePositions(member, { report, at: now }, primary, { ...earlier, epoch, since });
+}
 
-  const behindSince = receivedPosition > before ? now : earlier?.behindSince ?? now;
-  const quietMs = reportedAt - replicatedAt;
+/** Nothing is presumed if a second primary may have replicas, or if this client saw the promotion. */
+function needsProof(topology: Topology, primary: Member): boolean {
+  return primary.claim?.wasReplica === true ||
+    sourcesOf(topology).some((one) => reportOf(one).followers !== 0 && isOtherServer(one, primary));
+}
+
+/**
+ * Whether the replica does not stream from the primary: it receives no WAL, or the primary has no
+ * standby. A replica whose WAL receiver has just started or stopped gets another report.
+ */
+function isCutOff(replica: Member, report: RoleReport, primary: Member): boolean {
+  const { receiving } = report;
+  const previous = replica.said?.report ?? report;
+  return receiving === previous.receiving &&
+    (receiving === false || reportOf(primary).followers === 0);
+}
+
+/** Whether the primary has reported since the replica's previous report. */
+function hasReportedSince(primary: Member, replica: Member): boolean {
+  return (primary.said?.at ?? -Infinity) >= (replica.said?.at ?? -Infinity);
+}
+
+/** Tests a presumption by the replica's last two WAL positions and the primary's position. */
+function judgePositions(
+  replica: Member,
+  { report, at: now }: LastRoleReport,
+  primary: Member,
+  presumption: AssumedLineage,
+): Verdict | AssumedLineage {
+  const { epoch, since } = presumption;
+  const { position = 0 } = reportOf(primary);
+  const { receivedPosition = 0 } = report;
+  const previousPosition = (replica.said?.report ?? report).receivedPosition ?? 0;
+  if (receivedPosition === position || keepsPace(replica, report, primary, now) === true) {
+    return "proven";
+  }
+  const wasAhead = hasReportedSince(primary, replica) && previousPosition > position;
+  if (wasAhead && now - since >= IN_TRANSIT_MS) return "refuted";
+  if (receivedPosition > position) return { epoch, since };
+  const behindSince = receivedPosition > previousPosition ? now : presumption.behindSince ?? now;
+  return isMerelyLagging(report, reportOf(primary), now - behindSince)
+    ? { epoch, since, behindSince }
+    : "refuted";
+}
+
+/** Whether lag explains that a replica is behind, and has received nothing for `stalledMs`. */
+function isMerelyLagging(
+  { receivedPosition = 0, replicatedAt = -Infinity }: RoleReport,
+  { position = 0, forkedAt = -1, reportedAt = NaN }: RoleReport,
+  stalledMs: number,
+): boolean {
+  const lastCommitAgeMs = reportedAt - replicatedAt;
   // Two signs of another timeline: the replica has no WAL from after the promotion, or it has a
   // commit that is newer than the primary's report. Such a commit of this primary would lie beyond
   // the reported position, and the replica is behind that position.
-  const isElsewhere = receivedPosition <= forkedAt || quietMs < 0;
-  const isStuck = (position - receivedPosition > FAR_BYTES && quietMs > FAR_MS) ||
-    (now - behindSince >= IN_TRANSIT_MS && !(quietMs < STUCK_AFTER_MS));
-  return isElsewhere || isStuck ? false : { epoch, since, behindSince };
+  if (receivedPosition <= forkedAt || lastCommitAgeMs < 0) return false;
+  if (position - receivedPosition > FAR_BYTES && lastCommitAgeMs > FAR_MS) return false;
+  return stalledMs < IN_TRANSIT_MS || lastCommitAgeMs < STUCK_AFTER_MS;
 }
 
 function isPresumed({ presumption, said }: Member, epoch: number): boolean {
@@ -248,7 +321,8 @@ function keepsPace(
   if (before === undefined || position === undefined) return false;
   if (last === undefined || source === undefined || source.at < last.at) return undefined;
   if (before > position) return false;
-  return receivedPosition >= position || (now - source.at < IN_TRANSIT_MS ? undefined : false);
+  if (receivedPosition >= position) return true;
+  return now - source.at < IN_TRANSIT_MS ? undefined : false;
 }
 
 /** Whether a replica has an older timeline than the primary, and is not presumed to follow it. */

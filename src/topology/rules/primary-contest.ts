@@ -6,7 +6,7 @@
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
-import { transactionsOf } from "./members.ts";
+import { reportOf, transactionsOf } from "./members.ts";
 
 /** Two servers that claim to be the primary. */
 export interface Contest extends Pick<Topology, "assignment" | "decision" | "firstRoundUntil"> {
@@ -125,7 +125,7 @@ export function followersLead({ newer, older, replicas }: Contest): number {
  */
 export function lacksAny(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
-  const { since = 0, forkedAt, hadMore, replicatedAt } = newer.claim ?? {};
+  const { since = 0, hadMore, replicatedAt } = newer.claim ?? {};
   const wasGone = older?.said === undefined ||
     (older.absence !== undefined && older.said.at <= since);
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
@@ -138,13 +138,19 @@ export function lacksAny(contest: Contest): boolean {
   };
   if (hadMore || replicas.some(hasMore)) return true;
   if (older?.said === undefined) return false;
-  const { absence, said, load } = older;
-  if (!wasGone && (load.wroteAt ?? 0) > since) return true;
-  const has = forkedAt ?? newer.said?.report.position ?? Infinity;
-  if (wasGone && absence?.position !== undefined && has !== Infinity) {
-    return absence.position - has > HEADER_BYTES;
+  if (!wasGone && (older.load.wroteAt ?? 0) > since) return true;
+  return endsBeforeOlder(newer, older, wasGone);
+}
+
+/** Whether the newer server's history ends before a point that the older server had reached. */
+function endsBeforeOlder(newer: Member, older: Member, wasGone: boolean): boolean {
+  const { absence } = older;
+  const keptPosition = newer.claim?.forkedAt ?? reportOf(newer).position ?? Infinity;
+  if (wasGone && absence?.position !== undefined && keptPosition !== Infinity) {
+    return absence.position - keptPosition > HEADER_BYTES;
   }
-  return missingBeside(newer, [older]) > 0 || (said.report.position ?? 0) - has > IDLE_BYTES;
+  return missingBeside(newer, [older]) > 0 ||
+    (reportOf(older).position ?? 0) - keptPosition > IDLE_BYTES;
 }
 
 function missingBeside({ claim }: Member, others: readonly Member[]): number {

@@ -126,7 +126,6 @@ function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): 
 
 function platformMs(topology: Topology, member: Member): number {
   const { generation = 0, followers = 0, refusesWrites } = reportOf(member);
-  const { lastPrimary, members } = topology;
   const rank = rankOf(topology, member);
   const epoch = generationOf(topology);
   if (refusesWrites === true) return BRIEF_MS;
@@ -136,13 +135,20 @@ function platformMs(topology: Topology, member: Member): number {
     replicasOf(topology).some((m) =>
       rank === OTHER_SYSTEM || transactionsOf(m) > transactionsOf(member)
     );
-  // A process that has just started did not see the promotion.
-  const { claim } = member;
-  const isFirstSeen = rank === SAME_SYSTEM && generation > epoch && claim?.hadMore === false &&
-    claim.since > (lastPrimary?.writableAt ?? -Infinity) && !hasLost(member);
-  if (!isFirstSeen) return hasBetter ? PROMOTION_MS : BRIEF_MS;
-  const isAnyUnheard = members.some((m) => m.said === undefined && m.absence === undefined);
+  if (rank !== SAME_SYSTEM || !mayHaveBeenPromoted(topology, member)) {
+    return hasBetter ? PROMOTION_MS : BRIEF_MS;
+  }
+  const isAnyUnheard = topology.members.some((m) =>
+    m.said === undefined && m.absence === undefined
+  );
   return hasBetter || isAnyUnheard ? BRIEF_MS / 2 : 0;
+}
+
+/** Whether the server's report fits a promotion, which a process that has just started did not see. */
+function mayHaveBeenPromoted(topology: Topology, member: Member): boolean {
+  const { claim } = member;
+  return (reportOf(member).generation ?? 0) > generationOf(topology) && claim?.hadMore === false &&
+    claim.since > (topology.lastPrimary?.writableAt ?? -Infinity) && !hasLost(member);
 }
 
 /** Since when this client's probes show it as the only running primary, without that role; `Infinity`: they do not. */

@@ -12,32 +12,53 @@ import { CONFIRMED_MS } from "./primary-contest.ts";
 export const MAX_SERVERS = 16;
 
 /** The trend after one more report. */
-export function nextTrend(
-  { trend, said, absence }: Member,
-  { role, generation, server, transactions = 0, receiving, refusesWrites, readOnlyMs }: RoleReport,
-  now: number,
-): Trend {
+export function nextTrend(member: Member, report: RoleReport, now: number): Trend {
+  const { trend, said, absence } = member;
+  const { role, generation, transactions = 0, receiving } = report;
   const last = said?.report;
-  const { servers = [], steadySince = now, replicated = 0 } = trend ?? {};
+  const { steadySince = now, replicated = 0, grewAfter } = trend ?? {};
   const isSteady = absence === undefined && last?.role === role && last.generation === generation;
-  // A restart gives a server a new id. One that answers again after another one ran all the time.
-  const isBack = server !== undefined && servers.indexOf(server) > 0;
-  const isBalanced = trend?.isBalanced === true ||
-    (isBack && (role === "replica" || last?.role === "replica"));
-  const isIdle = last?.role === "replica" && receiving !== true;
-  // Read-only mode may have ended and begun again between two reports.
-  const isUnbroken = now - (said?.at ?? 0) <= CONFIRMED_MS || transactions === last?.transactions;
-  const readOnlySince = (isUnbroken ? trend?.readOnlySince : undefined) ?? now;
+  const isIdleReplica = last?.role === "replica" && receiving !== true;
   return {
-    readOnlySince: refusesWrites === true || readOnlyMs !== undefined
-      ? Math.min(readOnlySince, now - (readOnlyMs ?? 0))
-      : undefined,
+    readOnlySince: readOnlySince(member, report, now),
     steadySince: isSteady ? steadySince : now,
+    ...serversAtAddress(member, report, now),
+    replicated: Math.max(transactions, isIdleReplica ? replicated : 0),
+    grewAfter: transactions > (last?.transactions ?? Infinity) ? said?.at : grewAfter,
+  };
+}
+
+/** Since when the server is known to be in read-only mode; `undefined`: it is not in that mode. */
+function readOnlySince(
+  { trend, said }: Member,
+  { transactions = 0, refusesWrites, readOnlyMs }: RoleReport,
+  now: number,
+): number | undefined {
+  if (refusesWrites !== true && readOnlyMs === undefined) return undefined;
+  // Read-only mode may have ended and begun again between two reports.
+  const isUnbroken = now - (said?.at ?? 0) <= CONFIRMED_MS ||
+    transactions === said?.report.transactions;
+  const knownSince = isUnbroken ? trend?.readOnlySince : undefined;
+  return Math.min(knownSince ?? now, now - (readOnlyMs ?? 0));
+}
+
+/** Which servers have answered at the endpoint's address, and whether it is a load balancer's. */
+function serversAtAddress(
+  { trend, said }: Member,
+  { role, server }: RoleReport,
+  now: number,
+): Pick<Trend, "servers" | "restartedAt" | "isBalanced" | "reachesPrimary"> {
+  const last = said?.report;
+  const servers = trend?.servers ?? [];
+  // A restart gives a server a new id. So if an id returns after another id, two servers are
+  // running behind the address.
+  const hasReturned = server !== undefined && servers.indexOf(server) > 0;
+  const isBalanced = trend?.isBalanced === true ||
+    (hasReturned && (role === "replica" || last?.role === "replica"));
+  return {
     servers: [...new Set([server ?? [], servers].flat())].slice(0, MAX_SERVERS),
     restartedAt: last !== undefined && last.server !== server ? now : trend?.restartedAt,
     isBalanced,
     reachesPrimary: role === "primary" || (isBalanced && trend?.reachesPrimary === true),
-    replicated: Math.max(transactions, isIdle ? replicated : 0),
-    grewAfter: transactions > (last?.transactions ?? Infinity) ? said?.at : trend?.grewAfter,
   };
 }
