@@ -61,7 +61,7 @@ function claimForAllSinks(
   alert: AlertName,
   recipient: Recipient,
 ): SentAlert | undefined {
-  const claim = recipient.delivery && lastClaim(client, alert);
+  const claim = recipient.delivery ? lastClaim(client, alert) : undefined;
   const own = lastClaim(client, alert, recipient);
   if (claim === undefined || own === undefined) return claim;
   return own.phase === "resolved" && claim.agoMs < own.agoMs ? claim : undefined;

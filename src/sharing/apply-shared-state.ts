@@ -37,7 +37,8 @@ export function applySnapshot(
     for (const entry of withHosts(client, cached.endpoints)) {
       const endpoint = client.endpoints.get(entry.id);
       if (endpoint === undefined) continue;
-      const open = openChange(endpoint.shared.changes = entry.changes ?? []);
+      endpoint.shared.changes = entry.changes ?? [];
+      const open = openChange(endpoint.shared.changes);
       endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
       applyRemoval(client, endpoint, entry);
       applyLag(client, endpoint, entry);
@@ -110,7 +111,9 @@ function applyCircuit(
   if (event?.type === "told") {
     // The process that probes for all goes by its own probes.
     if (isProber(client) && entry.held) return;
-    const because = `other processes found it down${entry.because && ": "}${entry.because}`;
+    const because = `other processes found it down${
+      entry.because === "" ? "" : ": "
+    }${entry.because}`;
     moveCircuit(client, endpoint, event, because);
   } else if (event?.type === "isolate" || event?.type === "release") {
     // An operator may have isolated the endpoint in this process as well.

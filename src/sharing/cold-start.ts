@@ -101,9 +101,9 @@ function logInAhead(operation: SharingOperation): void {
   const ahead = { ...operation };
   const unmeasured = missingMeasurements(client, ahead);
   if (unmeasured !== undefined) return scope.keep(awaitFacts(ahead, unmeasured));
-  const endpoint = operation.preselected =
-    pickBest(client, tiersFor(client, operation), operation) ??
-      (first.member.role === "unknown" ? first : undefined);
+  const endpoint = pickBest(client, tiersFor(client, operation), operation) ??
+    (first.member.role === "unknown" ? first : undefined);
+  operation.preselected = endpoint;
   if (endpoint === undefined) return;
   if (work === "write" && client.endpoints.size > 1) endpoint.roleCheck.isWanted = true;
   void scope.poolOf(endpoint).growTowards(1, "first need");

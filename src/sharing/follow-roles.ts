@@ -41,7 +41,7 @@ export function applyRoles(
     const member = client.endpoints.get(id)?.member;
     if (role === undefined || role.at <= commandedAt) return false;
     // The record has settled what was reported before it, and every claim of a barred server.
-    const bar = member?.bar && record.bars.get(id);
+    const bar = member?.bar ? record.bars.get(id) : undefined;
     if (bar && (role.at <= bar.at || (role.generation ?? 0) <= bar.generation)) return false;
     const isSettled = client.topology.decision !== undefined;
     if (role.role === "replica") return !(isSettled && outdated === true);

@@ -58,7 +58,7 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
     store: store.name,
     state: stateOf(sharedState, now),
     version,
-    ageMs: cached && Math.round(now - takenAt),
+    ageMs: cached ? Math.round(now - takenAt) : undefined,
     fleet,
     out: endpoints.filter(({ phase, removed }) => phase !== "closed" || removed).map(({ id }) =>
       id

@@ -48,7 +48,10 @@ const SOCKET_STEPS = 2;
 export function followLogin(client: TopologyClient, endpoint: TopologyEndpoint): () => void {
   let steps = 0;
   noteStage(client, endpoint, "loggingIn");
-  return () => noteStage(client, endpoint, ++steps > SOCKET_STEPS ? "answering" : "connecting");
+  return () => {
+    steps++;
+    noteStage(client, endpoint, steps > SOCKET_STEPS ? "answering" : "connecting");
+  };
 }
 
 /** Whether the report would make the endpoint the first primary, and others may contest that. */
@@ -85,12 +88,17 @@ export async function holdClaim(
   const { client } = scope;
   const now = scope.runtime.clock.now();
   // The claims of an older round were cut off with their request.
-  const round = client.firstRound?.claims.size && now - client.firstRound.since < CONFIRMED_MS
-    ? client.firstRound
-    : client.firstRound = { claims: new Map(), since: now };
+  const round: FirstRound =
+    client.firstRound?.claims.size && now - client.firstRound.since < CONFIRMED_MS
+      ? client.firstRound
+      : { claims: new Map(), since: now };
+  client.firstRound = round;
   let isApplied = false;
+  const applyClaim = (): void => {
+    isApplied = apply();
+  };
   const woken = new Promise<void>((wake) =>
-    round.claims.set(endpoint, { probes, wake, apply: () => void (isApplied = apply()) })
+    round.claims.set(endpoint, { probes, wake, apply: applyClaim })
   );
   // If all others stream from it, only those nearby are waited for.
   const isFollowed = isFollowedBy(client.endpoints.size - 1, report);

@@ -135,8 +135,9 @@ export function recordPosition(
 
 /** The primary's timeline, as this client knows it or else the store; 0: unknown. */
 export function primaryTimeline({ replicationPositions, endpoints }: TopologyClient): number {
-  return replicationPositions.history.timeline ||
-    Math.max(...[...endpoints.values()].map(({ roleCheck }) => roleCheck.storedTimeline ?? 0));
+  const { timeline } = replicationPositions.history;
+  if (timeline > 0) return timeline;
+  return Math.max(...[...endpoints.values()].map(({ roleCheck }) => roleCheck.storedTimeline ?? 0));
 }
 
 /**

@@ -45,8 +45,9 @@ export function undecidedPrimary(
   endpoint: TopologyEndpoint,
 ): TopologyEndpoint | undefined {
   const withheld = endpoint.withheldClaim;
-  const leader = withheld && otherPrimary(client, endpoint, withheld.report);
-  return isSameServer(leader?.member.said?.report, withheld?.report) ? undefined : leader;
+  if (withheld === undefined) return undefined;
+  const leader = otherPrimary(client, endpoint, withheld.report);
+  return isSameServer(leader?.member.said?.report, withheld.report) ? undefined : leader;
 }
 
 /** The withheld reports for which the reason may no longer hold. */

@@ -31,7 +31,8 @@ type NewChange = readonly [change: StoredChange["change"], because: string, at?:
 
 /** The changes of one endpoint, the latest first. */
 export function changesOf({ changes = [] }: Cluster, id: string): readonly StoredChange[] {
-  const key = changes.length > 0 && digest(id);
+  if (changes.length === 0) return [];
+  const key = digest(id);
   return changes.filter((one) => one.key === key);
 }
 
@@ -143,10 +144,11 @@ function promotionOf(
 /** A full record drops its oldest change that has ended. One that has not would only be recorded again. */
 function withChange(cluster: Cluster, change: StoredChange): Cluster {
   const all = [change, ...cluster.changes ?? []];
+  if (all.length <= MAX_CHANGES) return { ...cluster, changes: all };
   const open = cluster.endpoints.map(({ id }) =>
     openChange(changesOf({ ...cluster, changes: all }, id))
   );
-  const dropped = all.length > MAX_CHANGES && all.findLast((one) => !open.includes(one));
+  const dropped = all.findLast((one) => !open.includes(one));
   if (dropped === undefined) return cluster;
   return { ...cluster, changes: all.filter((one) => one !== dropped) };
 }

@@ -63,7 +63,8 @@ function ingestFinding(
   const uses = saw !== undefined || coveredMs === undefined;
   if (uses && !report.prober && endpoint.circuit.phase === "closed") {
     // While the endpoint was out, the count of its users did not decay. That time must not count twice.
-    const inUseMs = coveredMs && Math.min(coveredMs, now - (endpoint.circuit.since ?? -Infinity));
+    const closedForMs = now - (endpoint.circuit.since ?? -Infinity);
+    const inUseMs = coveredMs ? Math.min(coveredMs, closedForMs) : coveredMs;
     endpoint = { ...endpoint, users: addReport(endpoint.users, inUseMs, now) };
   }
   if (role) endpoint = withRole(endpoint, role, now);

@@ -77,7 +77,7 @@ export function readReporter(value: unknown): string | undefined {
 
 /** A flag is sent only if it is set. */
 export function readFlag(value: unknown): true | undefined {
-  return value === true || undefined;
+  return value === true ? true : undefined;
 }
 
 /** How a value is read: by a function, or field by field. `undefined`: it is invalid. */

@@ -62,14 +62,22 @@ function rankOf({ endpoint: { role }, trend }: Member): number {
 
 /** The member after its report. It gets no reads from an old primary or a restored backup. */
 export function asFurtherAddress(topology: Topology, updated: Member, report: RoleReport): Member {
-  const { generation, followers = 0, transactions = 0 } = report;
+  const { generation } = report;
   const epoch = generationOf(topology);
   const { lastPrimary } = topology;
   const isOutdone = lastPrimary !== undefined &&
     lastPrimary.writableAt > (updated.trend?.steadySince ?? Infinity) &&
-    (followers - (lastPrimary.report.followers ?? 0) ||
-        transactions - (lastPrimary.report.transactions ?? 0)) < 0;
+    isWeakerPrimary(report, lastPrimary.report);
   const isOut = generation !== undefined &&
     (generation < epoch || (generation > epoch && isOutdone));
   return isOut ? { ...updated, role: "outdated", claim: undefined } : asPlainReplica(updated);
+}
+
+/** Whether a server has fewer standbys than the other, or as many and fewer transactions. */
+function isWeakerPrimary(
+  { followers = 0, transactions = 0 }: RoleReport,
+  other: RoleReport,
+): boolean {
+  const followersLead = followers - (other.followers ?? 0);
+  return followersLead === 0 ? transactions < (other.transactions ?? 0) : followersLead < 0;
 }

@@ -101,10 +101,11 @@ function statusOf(
       : `It has changes of timeline ${timeline}, and is taken back when it receives them again`;
     return { state: "following", because };
   }
-  const because = explainDiverged(timeline, epoch);
+  const about = `${timeline} ${epoch}`;
   const isLate = before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS;
-  if (before?.because === because || (isLate && hasDiverged(hearing, now))) {
-    return { state: "diverged", because };
+  // A replica that has diverged keeps that status as long as both timelines are the same.
+  if (before?.about === about || (isLate && hasDiverged(hearing, now))) {
+    return { state: "diverged", because: explainDiverged(timeline, epoch), about };
   }
   const advice = receivedPosition === undefined
     ? ""

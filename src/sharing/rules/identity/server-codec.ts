@@ -14,7 +14,6 @@ import {
   field,
   type Fields,
   fieldsOf,
-  given,
   isId,
   readBy,
   readCount,
@@ -93,14 +92,14 @@ export function fromStored(value: unknown): Cluster | undefined {
     return !ROW.test(id) && !isRecordId(id) && !isDecisionId(id);
   });
   const read = toCluster({ ...fields, endpoints });
+  if (read === undefined) return undefined;
   const ids = entries.map((one) => textOf(one, "id"));
-  const plain = read &&
-    { ...read, endpoints: withDecisions(read.endpoints, ids), ...recordsIn(ids) };
-  if (plain === undefined || rows.length === 0) return plain;
+  const plain = { ...read, endpoints: withDecisions(read.endpoints, ids), ...recordsIn(ids) };
+  if (rows.length === 0) return plain;
   const others = itemsOf(fields, "otherAssignments", MAX_ASSIGNMENTS).flatMap((one) =>
     readBy(ASSIGNED, one) ?? []
   );
-  const cluster = { ...plain, ...given("otherAssignments", plain.assignment && others) };
+  const cluster = plain.assignment ? { ...plain, otherAssignments: others } : plain;
   const keys = keysInUse(cluster);
   const servers = readList<StoredServer>(rows, MAX_SERVERS, (row) => toRow(row, keys), "key");
   return { ...cluster, servers, lists: itemsOf(fields, "lists", MAX_LISTS).filter(isId) };

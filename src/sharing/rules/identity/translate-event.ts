@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ServerName } from "../../../model/shared-state.ts";
+import type { Command, ServerName } from "../../../model/shared-state.ts";
 import type { ClusterEvent } from "../event.ts";
 import { type Cluster, MAX_ENDPOINTS, type StoredServer } from "../state.ts";
 import { changePart, databaseOf, partOf } from "./database-state.ts";
@@ -97,15 +97,16 @@ function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
   });
   const unnamed = { ...subjectOf(cluster, []), databases: [0] };
   if (event.type !== "command") return [...all, unnamed];
-  // A command from outside a client means each database that has the id, and a failback the latest failover.
-  const { command } = event;
-  const meant = all.filter(({ databases, keyOf }) => {
-    const key = command.type === "failback"
-      ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
-      : keyOf(command.type === "failover" ? command.to : command.endpoint);
-    return key !== undefined && databases.includes(databaseOf(cluster, key));
-  });
+  const meant = all.filter((one) => isCommanded(cluster, event.command, one));
   return meant.length > 0 ? meant : [unnamed];
+}
+
+/** A command from outside a client means each database that has the id, and a failback the latest failover. */
+function isCommanded(cluster: Cluster, command: Command, { databases, keyOf }: Subject): boolean {
+  const key = command.type === "failback"
+    ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
+    : keyOf(command.type === "failover" ? command.to : command.endpoint);
+  return key !== undefined && databases.includes(databaseOf(cluster, key));
 }
 
 function withKeys(
@@ -120,9 +121,10 @@ function withKeys(
   }
   if (event.type === "report") {
     const { servers: _, ...report } = event.report;
-    let room = MAX_ENDPOINTS - stored.length;
-    const endpoints = report.endpoints.map((one) => ({ ...one, id: keyOf(one.id) }))
-      .filter(({ id }) => stored.some((one) => one.id === id) || room-- > 0);
+    const room = Math.max(0, MAX_ENDPOINTS - stored.length);
+    const keyed = report.endpoints.map((one) => ({ ...one, id: keyOf(one.id) }));
+    const excess = keyed.filter(({ id }) => !stored.some((one) => one.id === id)).slice(room);
+    const endpoints = keyed.filter((one) => !excess.includes(one));
     return { ...event, report: { ...report, endpoints } };
   }
   const { command } = event;
