@@ -109,10 +109,10 @@ function confirmedRoleOf(
 
 /** The timeline that positions have shown (`topology/rules/lineage.ts`), unless they may be of another server at the address. */
 function followedBy(
-  { role, said, trend, timeline = 0 }: Member,
+  { role, said: lastReport, trend, timeline = 0 }: Member,
   decidedAt: number,
 ): Pick<EndpointReport, "follows"> {
-  const { server, timeline: told, replayedTimeline = Infinity } = said?.report ?? {};
+  const { server, timeline: told, replayedTimeline = Infinity } = lastReport?.report ?? {};
   if (role !== "replica" || server === undefined || (told ?? replayedTimeline) >= timeline) {
     return {};
   }

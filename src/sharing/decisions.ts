@@ -102,8 +102,8 @@ function isConfirmedPrimary({ role, claim, absence, bar }: Member): boolean {
 }
 
 /** Whether the member's last report is from before the decision for the recorded primary. */
-function isOlderThanRecord({ said }: Member, { primary }: DecisionRecord): boolean {
-  return (said?.at ?? 0) < (primary?.at ?? -Infinity);
+function isOlderThanRecord({ said: lastReport }: Member, { primary }: DecisionRecord): boolean {
+  return (lastReport?.at ?? 0) < (primary?.at ?? -Infinity);
 }
 
 function unrecordedBars({ members }: Topology, record: DecisionRecord): Map<string, Decision> {
@@ -123,9 +123,11 @@ function isStorable(decision: Decision): boolean {
 }
 
 /** The member's bar, as of its last report. */
-function currentBar({ role, bar, system, said, endpoint }: Member): Decision | undefined {
-  const at = Math.max(bar?.at ?? -Infinity, said?.at ?? -Infinity);
-  if (role === "foreign" && said !== undefined) {
+function currentBar(
+  { role, bar, system, said: lastReport, endpoint }: Member,
+): Decision | undefined {
+  const at = Math.max(bar?.at ?? -Infinity, lastReport?.at ?? -Infinity);
+  if (role === "foreign" && lastReport !== undefined) {
     const isListedAsReplica = endpoint.role === "replica";
     return { reason: "foreign", system, generation: 0, at, isListedAsReplica };
   }

@@ -37,7 +37,7 @@ export function applyRoles(
   const record = applyDecisions(client, sharedState, cached);
   const decidedAt = record.primary?.at ?? -Infinity;
   const commandedAt = applyRoleCommand(client, sharedState, cached, decidedAt);
-  const words = cached.endpoints.filter(({ id, role, outdated }) => {
+  const reported = cached.endpoints.filter(({ id, role, outdated }) => {
     const member = client.endpoints.get(id)?.member;
     if (role === undefined || role.at <= commandedAt) return false;
     // The record has settled what was reported before it, and every claim of a barred server.
@@ -49,15 +49,15 @@ export function applyRoles(
     // Earlier versions report a reader that reaches the primary as a primary.
     return member?.endpoint.access !== "readOnly";
   });
-  const primaries = latestPrimaries(words);
+  const primaries = latestPrimaries(reported);
   for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
   // A promotion may not be recorded yet, and earlier releases record none.
   const { decision } = client.topology;
   const isUndecided = decision === undefined ||
-    words.some(({ id, role }) =>
+    reported.some(({ id, role }) =>
       primaries.includes(id) && (role?.generation ?? 0) > decision.generation
     );
-  for (const { id, role } of words) {
+  for (const { id, role } of reported) {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || role === undefined) continue;
     if (role.role === "primary" && !primaries.includes(id)) continue;
@@ -115,14 +115,14 @@ function noteStoredRole(
   const endpoint = endpoints.get(id);
   if (endpoint === undefined) return;
   endpoint.follows = follows;
-  const { roleCheck, member: { said } } = endpoint;
+  const { roleCheck, member: { said: lastReport } } = endpoint;
   roleCheck.storedAt = Math.max(
     role?.role === "replica" ? role.at : -Infinity,
     phase === "open" ? openedAt : -Infinity,
   );
   // It outlasts the snapshot: this client's own report of an old primary would displace it there.
   if (role?.role !== "primary") roleCheck.storedTimeline = undefined;
-  else if (primaries.includes(id) && role.at > (said?.at ?? -Infinity)) {
+  else if (primaries.includes(id) && role.at > (lastReport?.at ?? -Infinity)) {
     roleCheck.storedTimeline = role.generation;
   }
 }
@@ -156,8 +156,10 @@ function applyRoleCommand(
  * one with the latest report. Another claim of about the same time is no former primary: there are
  * two. A much older one does not count: after a restore or an upgrade the generation is lower.
  */
-function latestPrimaries(words: readonly CachedEndpoint[]): readonly string[] {
-  const claims = words.flatMap(({ id, role }) => role?.role === "primary" ? [{ id, ...role }] : []);
+function latestPrimaries(reported: readonly CachedEndpoint[]): readonly string[] {
+  const claims = reported.flatMap(({ id, role }) =>
+    role?.role === "primary" ? [{ id, ...role }] : []
+  );
   const newestAt = Math.max(...claims.map(({ at }) => at));
   const [latest, ...others] = claims.filter(({ at }) => at > newestAt - AT_ONCE_MS).toSorted((
     one,

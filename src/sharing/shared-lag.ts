@@ -25,14 +25,15 @@ import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "
 /** The figure that this process has measured itself. */
 export function lagReportOf(
   sharedState: SharedState,
-  { id, member: { load, said }, shared }: SharingEndpoint,
+  { id, member: { load, said: lastReport }, shared }: SharingEndpoint,
   now: number,
 ): LagReport | undefined {
   // A promotion ends a recorded stop.
   if (
-    said?.report.role === "primary" && entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined
+    lastReport?.report.role === "primary" &&
+    entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined
   ) {
-    return { lagMs: 0, agoMs: now - said.at };
+    return { lagMs: 0, agoMs: now - lastReport.at };
   }
   if (!shared.ownLag || load.lagMs === undefined || load.replay === undefined) return undefined;
   const { at, ...figure } = load.replay.last;

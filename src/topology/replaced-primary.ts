@@ -77,8 +77,10 @@ function hasLostRole(previous: Member, member: Member): boolean {
   return isBarred(member.role) && !isBarred(previous.role);
 }
 
-function reportAsPrimary({ role, said }: Member): RoleReport | undefined {
-  return role === "primary" && said?.report.role === "primary" ? said.report : undefined;
+function reportAsPrimary({ role, said: lastReport }: Member): RoleReport | undefined {
+  return role === "primary" && lastReport?.report.role === "primary"
+    ? lastReport.report
+    : undefined;
 }
 
 /**
@@ -92,7 +94,7 @@ function isOtherHistory(one: RoleReport | undefined, other: RoleReport | undefin
 }
 
 /** Whether the server gave up its role while it answered. */
-function isSwitchover({ absence, role, said }: Member, isAssigned: boolean): boolean {
+function isSwitchover({ absence, role, said: lastReport }: Member, isAssigned: boolean): boolean {
   return absence === undefined &&
-    (isAssigned || role === "replica" || said?.report.refusesWrites === true);
+    (isAssigned || role === "replica" || lastReport?.report.refusesWrites === true);
 }

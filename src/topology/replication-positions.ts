@@ -107,24 +107,26 @@ export function recordPosition(
   client: TopologyClient,
   endpoint: TopologyEndpoint,
   lease: Lease,
-  told: ReplicationPosition,
+  reported: ReplicationPosition,
 ): ReplicationPosition {
   const { positions, positionHistory, member } = endpoint;
-  lease.server = told.server;
-  if (told.role === "primary" && isWriter(member)) {
+  lease.server = reported.server;
+  if (reported.role === "primary" && isWriter(member)) {
     const now = client.runtime.clock.now();
-    endpoint.positionHistory = withPosition(positionHistory, Number(told.position), now);
+    endpoint.positionHistory = withPosition(positionHistory, Number(reported.position), now);
     // Another server's position must not replace it before a probe has compared the two (`rules/history.ts`).
-    if (told.server === member.said?.report.server) {
-      member.load.reached = { server: told.server, position: Number(told.position) };
+    if (reported.server === member.said?.report.server) {
+      member.load.reached = { server: reported.server, position: Number(reported.position) };
     }
   }
-  const known = positions.get(told.server);
-  const isSame = known?.system === told.system;
-  const stored = endpoint.follows?.server === told.server ? endpoint.follows.timeline : 0;
-  const timeline = Math.max(stored, isSame ? known.timeline : 0);
-  const place = timeline > told.timeline ? { ...told, timeline } : told;
-  if (isSame && known.timeline === place.timeline && known.position > place.position) return place;
+  const known = positions.get(reported.server);
+  const isSameSystem = known?.system === reported.system;
+  const stored = endpoint.follows?.server === reported.server ? endpoint.follows.timeline : 0;
+  const timeline = Math.max(stored, isSameSystem ? known.timeline : 0);
+  const place = timeline > reported.timeline ? { ...reported, timeline } : reported;
+  if (isSameSystem && known.timeline === place.timeline && known.position > place.position) {
+    return place;
+  }
   if (known === undefined && positions.size === MAX_SERVERS) {
     const [oldest = ""] = positions.keys();
     positions.delete(oldest);

@@ -27,16 +27,16 @@ export function mustWithhold(
   const since = before?.report.server === report.server && before !== undefined
     ? before.since
     : client.runtime.clock.now();
-  const { said, absence } = leader.member;
+  const { said: lastReport, absence } = leader.member;
   // The server may have been restarted since the primary's last report. A primary that does not
   // answer cannot confirm it.
-  const isUnheard = absence === undefined && (said?.at ?? 0) < since;
+  const awaitsPrimary = absence === undefined && (lastReport?.at ?? 0) < since;
   // In the other cases it is a further address, or the better one (`rules/further-address.ts`).
   const isSpare = endpoint.member.role === "unknown" && absence === undefined &&
     !isBetterAddress(endpoint.member, leader.member);
-  const isSame = isSameServer(said?.report, report) ? isSpare : isUnheard;
-  if (isSame) endpoint.withheldClaim = { report, since };
-  return isSame;
+  const isWithheld = isSameServer(lastReport?.report, report) ? isSpare : awaitsPrimary;
+  if (isWithheld) endpoint.withheldClaim = { report, since };
+  return isWithheld;
 }
 
 /** The primary that has to answer before it is known whether both are one server. */
@@ -72,9 +72,9 @@ function otherPrimary(
   const { role, server, system, generation } = report;
   if (role !== "primary" || server === undefined || generation === undefined) return undefined;
   return [...client.endpoints.values()].find(({ member }) => {
-    const { said, draining } = member;
+    const { said: lastReport, draining } = member;
     return member.role === "primary" && !draining && areRivals(member, endpoint.member) &&
-      said?.report.server !== undefined && said.report.system === system &&
-      said.report.generation === generation;
+      lastReport?.report.server !== undefined && lastReport.report.system === system &&
+      lastReport.report.generation === generation;
   });
 }

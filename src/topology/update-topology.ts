@@ -47,7 +47,7 @@ export function updateTopology(
     if (shown.from !== shown.to) changes.push({ type: "role", endpoint: endpoint.id, ...shown });
     setMember(endpoint, member);
   }
-  noteReplacedPrimaries(client, before, isOrdered(event));
+  noteReplacedPrimaries(client, before, isCommanded(event));
   // Events come last: between two changes, a listener would see a cluster without a primary and
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);
@@ -77,7 +77,7 @@ function recordedPrimary({ decision }: Topology): LastPrimary | undefined {
 }
 
 /** Whether an operator or a failover made the change, here or in another process. */
-function isOrdered(event: TopologyEvent): boolean {
+function isCommanded(event: TopologyEvent): boolean {
   if (event.type !== "recorded") return event.type === "assigned";
   const reason = event.topology.decision?.reason;
   return reason === "commanded" || reason === "cutover";

@@ -135,9 +135,10 @@ function isWithoutSuccessor({ bars, entries }: DecisionRecord, primary: PrimaryD
   return bars.size === 0 && role?.role === "replica" && role.at > primary.at;
 }
 
-function contradicts({ said }: Member, primary: PrimaryDecision): boolean {
-  if (said === undefined || said.at <= primary.at) return false;
-  return said.report.generation !== primary.generation || isForeign(primary, said.report);
+function contradicts({ said: lastReport }: Member, primary: PrimaryDecision): boolean {
+  if (lastReport === undefined || lastReport.at <= primary.at) return false;
+  return lastReport.report.generation !== primary.generation ||
+    isForeign(primary, lastReport.report);
 }
 
 /** Whether the record holds against the client's own primary. One that was made without knowing that server does not. */
@@ -166,10 +167,10 @@ function outranks(
 }
 
 /** The recorded bar, unless the server has reported something else since. */
-function barOf({ said }: Member, bar: Member["bar"]): Member["bar"] {
-  return bar === undefined || said === undefined || said.at <= bar.at
+function barOf({ said: lastReport }: Member, bar: Member["bar"]): Member["bar"] {
+  return bar === undefined || lastReport === undefined || lastReport.at <= bar.at
     ? bar
-    : validBar(bar, said.report);
+    : validBar(bar, lastReport.report);
 }
 
 function withBars(topology: Topology, { bars, primary }: DecisionRecord): Topology {

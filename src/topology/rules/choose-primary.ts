@@ -34,21 +34,21 @@ export interface Rivals extends Contest {
 /** The WAL of a promotion: its own record, a checkpoint of 120 bytes, and lists of running transactions of 56 each. */
 const PROMOTION_BYTES = 512;
 /** That of a thawed server: a checkpoint too, and the ten small writes that a pool had under way (our choice). */
-const THAWED_BYTES = 3_072;
+const AFTER_FREEZE_BYTES = 3_072;
 
 /** The server that takes the writes; `undefined`: the facts do not decide. */
 export function choosePrimary(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   if (isForeign(older, newer)) return isCutover(rivals, older, newer) ? newer : older;
-  const isSame = older.generation === newer.generation;
-  if (!hasEvidence(newer)) return isSame && older.role === "primary" ? older : newer;
+  const isSameTimeline = older.generation === newer.generation;
+  if (!hasEvidence(newer)) return isSameTimeline && older.role === "primary" ? older : newer;
   const chosen = chosenByOperator(rivals);
   if (chosen !== undefined) return chosen;
-  if (isSame && isCutover(rivals, newer, older)) return older;
+  if (isSameTimeline && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;
   if (newer.bar?.reason === "replaced") return older;
-  if (isSame && wasSeenThroughout(newer, older)) return newer;
+  if (isSameTimeline && wasSeenThroughout(newer, older)) return newer;
   return chosenByObservation(rivals);
 }
 
@@ -56,18 +56,20 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
 function chosenByObservation(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   const reported = chosenByReports(rivals);
-  const isSeen = wasSeenThroughout(older, newer);
-  const isCopy = hasLost(newer) ? !hasLost(older) : isSeen && !isFenced(older, newer);
+  const olderWasSeen = wasSeenThroughout(older, newer);
+  const isCopy = hasLost(newer) ? !hasLost(older) : olderWasSeen && !isFenced(older, newer);
   // It had more transactions as a replica, so it is a restored backup.
-  const isSetBack = newer.claim?.hadMore === true && newer.role !== "primary";
-  if (isCopy || isSetBack) return reported === newer ? chosenBesideCopy(rivals) : older;
-  if (isSeen) return reported ?? (isRestored(newer) ? older : newer);
+  const isRestoredBackup = newer.claim?.hadMore === true && newer.role !== "primary";
+  if (isCopy || isRestoredBackup) {
+    return reported === newer ? chosenIfReportsFavourCopy(rivals) : older;
+  }
+  if (olderWasSeen) return reported ?? (isRestored(newer) ? older : newer);
   // Without start times no later report could decide.
   return reported ?? (reportOf(older).startedAt === undefined ? older : undefined);
 }
 
 /** The reports speak for a copy. Without a store, new clients go by them, so this one must not write elsewhere. */
-function chosenBesideCopy(rivals: Rivals): Member | undefined {
+function chosenIfReportsFavourCopy(rivals: Rivals): Member | undefined {
   const { older, newer, policy, decision } = rivals;
   const hasReplicas = followersLead(rivals) > 0;
   // A failover by another process shows only in the replicas, and a primary whose commits wait for them does not go on.
@@ -83,9 +85,9 @@ function wasSeenThroughout(older: Member, newer: Member): boolean {
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
   const { busySince = Infinity, busyUntil = 0 } = older.load;
   const seenAt = busySince <= replicaAt + CONFIRMED_MS ? Math.max(busyUntil, replicaAt) : replicaAt;
-  const isCovered = since - seenAt <= CONFIRMED_MS ||
+  const coversPromotion = since - seenAt <= CONFIRMED_MS ||
     (isRestored(newer) && reportOf(newer).startedAt !== undefined);
-  return isCovered && Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt;
+  return coversPromotion && Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt;
 }
 
 /**
@@ -122,9 +124,9 @@ function chosenIfOlderIsFollowed(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   const olderLead = transactionsLead(older, newer);
   const olderRanOn = hasRunSinceFork(rivals) || hasOutlivedFork(rivals);
-  if (!isInUse(newer)) return olderLead >= 0 && olderRanOn ? older : undefined;
+  if (!mayHaveWritten(newer)) return olderLead >= 0 && olderRanOn ? older : undefined;
   const wasFailover = !isRestored(newer) && !olderRanOn;
-  const wasCutover = isFenced(older, newer) && isLasting(older);
+  const wasCutover = isFenced(older, newer) && isLastinglyReadOnly(older);
   return olderLead < 0 && (wasFailover || wasCutover) ? newer : undefined;
 }
 
@@ -134,7 +136,7 @@ function chosenIfFollowersTie(rivals: Rivals): Member | undefined {
   const olderLead = transactionsLead(older, newer);
   const olderNeverStopped = hasRunSinceFork(rivals);
   if (!olderNeverStopped && (olderLead <= 0 || !hasOutlivedFork(rivals))) return newer;
-  if (!isInUse(newer)) {
+  if (!mayHaveWritten(newer)) {
     return olderLead > 0 && olderNeverStopped && !isFenced(older, newer) ? older : undefined;
   }
   if (isFenced(older, newer) && olderLead < 0) return newer;
@@ -142,7 +144,7 @@ function chosenIfFollowersTie(rivals: Rivals): Member | undefined {
   const { forkedAt = 0, hasWritten } = reportOf(newer);
   // A server that was frozen during the failover keeps its start time. The only sign of the freeze
   // is that the server has written almost no WAL since the fork.
-  const olderWasFrozen = olderLead <= 0 && position - forkedAt <= THAWED_BYTES;
+  const olderWasFrozen = olderLead <= 0 && position - forkedAt <= AFTER_FREEZE_BYTES;
   return olderWasFrozen && hasWritten === true ? newer : undefined;
 }
 
@@ -182,25 +184,26 @@ function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): bool
   if (!isFenced(from, to)) return false;
   const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
   if (isForeign(from, to)) {
-    return isLasting(from) && isSubscriber !== true && (replicas.length === 0 || followers > 0);
+    return isLastinglyReadOnly(from) && isSubscriber !== true &&
+      (replicas.length === 0 || followers > 0);
   }
   const lead = transactionsLead(from, to);
   if (lead === 0) return true;
   // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
   const isPromoted = forkedAt !== undefined || hasWritten === false ||
     to.claim?.wasReplica === true;
-  return isLasting(from) && !isPromoted &&
+  return isLastinglyReadOnly(from) && !isPromoted &&
     (lead < 0 || (mayCutOver(policy) && replicas.length === 0));
 }
 
 /** Whether its read-only mode is more than a moment, or the URL asks for a writable host. */
-function isLasting({ said, trend, endpoint }: Member): boolean {
-  return (said?.at ?? 0) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
+function isLastinglyReadOnly({ said: lastReport, trend, endpoint }: Member): boolean {
+  return (lastReport?.at ?? 0) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
     endpoint.host?.needsWrites === true;
 }
 
 /** Whether it may have taken a write. */
-function isInUse(member: Member): boolean {
+function mayHaveWritten(member: Member): boolean {
   const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(member);
   return hasWritten ?? position - forkedAt > PROMOTION_BYTES;
 }

@@ -82,13 +82,13 @@ export function awaitedReports(
   primary: Contender,
   rivals: readonly Contender[],
 ): readonly string[] {
-  const claimants = rivals.map(({ member }) => member).filter(({ role, said, absence }) =>
-    role !== "primary" && said?.report.role === "primary" && absence === undefined
-  );
-  const { said, absence, endpoint } = primary.member;
+  const claimants = rivals.map(({ member }) => member).filter((
+    { role, said: lastReport, absence },
+  ) => role !== "primary" && lastReport?.report.role === "primary" && absence === undefined);
+  const { said: lastReport, absence, endpoint } = primary.member;
   const isNeeded = claimants.length > 0
-    ? said === undefined || absence !== undefined
-    : said === undefined && absence === undefined && missingTimeline(rivals) > 1;
+    ? lastReport === undefined || absence !== undefined
+    : lastReport === undefined && absence === undefined && missingTimeline(rivals) > 1;
   return isNeeded ? [endpoint.id] : claimants.flatMap((m) => undecidedBy(topology, m.endpoint.id));
 }
 
@@ -103,8 +103,10 @@ export function doubtedUntil({ doubtedSince = -Infinity }: RoleCheck): number {
 }
 
 /** Whether the last question to the endpoint brought no report. */
-export function isUnheard({ member: { said, absence }, roleCheck }: Contender): boolean {
-  return said === undefined || absence !== undefined || said.at < roleCheck.checkedAt;
+export function isUnheard(
+  { member: { said: lastReport, absence }, roleCheck }: Contender,
+): boolean {
+  return lastReport === undefined || absence !== undefined || lastReport.at < roleCheck.checkedAt;
 }
 
 /** The newest timeline that the store or a replica tells of, and whose primary this client has not met; 0: none. */

@@ -15,7 +15,14 @@ import {
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import { choosePrimary } from "./choose-primary.ts";
 import { adoptHistory } from "./history.ts";
-import { findMember, hasLost, isInReadOnlyMode, runningPrimaries, withMembers } from "./members.ts";
+import {
+  findMember,
+  hasLost,
+  isInReadOnlyMode,
+  reportOf,
+  runningPrimaries,
+  withMembers,
+} from "./members.ts";
 import { startEpoch, undecidedBy } from "./primary-claims.ts";
 import { CONFIRMED_MS, contestOf, type PrimaryPolicy } from "./primary-contest.ts";
 
@@ -49,7 +56,7 @@ export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: nu
 export function withDecision(topology: Topology, now: number): Topology {
   const { decision: last, lastPrimary: { id = "", report } = {} } = topology;
   const primary = findMember(topology, id);
-  if (primary?.role !== "primary" || primary.said?.report.role !== "primary") return topology;
+  if (primary?.role !== "primary" || reportOf(primary).role !== "primary") return topology;
   const { system, generation = 0 } = report ?? {};
   if (generation !== generationOf(topology) || (generation === 0 && !system)) return topology;
   const next = { id, system, generation };
@@ -69,7 +76,7 @@ function reasonFor(topology: Topology, primary: Member, next: History): PrimaryR
   if (isAssigned && assignment.at > (last?.at ?? -Infinity)) return "commanded";
   const former = findMember(topology, last?.id ?? "");
   if (last === undefined || former === undefined) return "found";
-  if (former !== primary && !former.absence && isInReadOnlyMode(former.said?.report)) {
+  if (former !== primary && !former.absence && isInReadOnlyMode(reportOf(former))) {
     return "cutover";
   }
   if (!hasLost(primary) && !isSameHistory(next, last) && continues(next, last)) return "promoted";

@@ -10,7 +10,7 @@
 
 import type { RoleReport } from "../../model/role-report.ts";
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
-import { areRivals, asPlainReplica, isSameServer } from "./members.ts";
+import { areRivals, asPlainReplica, isSameServer, reportOf } from "./members.ts";
 
 /** Whether an endpoint that reports a primary is only a further address of it. */
 export function isFurtherAddress(topology: Topology, member: Member, report: RoleReport): boolean {
@@ -21,10 +21,10 @@ export function isFurtherAddress(topology: Topology, member: Member, report: Rol
   );
   if (access === "readOnly") return isBalanced || !readsForPrimary(topology, writers, report);
   if (member.role === "primary") return false;
-  const twin = writers.find((m) =>
-    m.role === "primary" && areRivals(m, member) && isSameServer(m.said?.report, report)
+  const primaryAtOtherAddress = writers.find((m) =>
+    m.role === "primary" && areRivals(m, member) && isSameServer(reportOf(m), report)
   );
-  if (twin !== undefined) return !isBetterAddress(member, twin);
+  if (primaryAtOtherAddress !== undefined) return !isBetterAddress(member, primaryAtOtherAddress);
   if (!isBalanced || declared === "primary") return false;
   // A writer's address may lead to a replica and back while it moves.
   return declared === "replica" ||
@@ -65,12 +65,12 @@ export function asFurtherAddress(topology: Topology, updated: Member, report: Ro
   const { generation } = report;
   const epoch = generationOf(topology);
   const { lastPrimary } = topology;
-  const isOutdone = lastPrimary !== undefined &&
+  const isCopy = lastPrimary !== undefined &&
     lastPrimary.writableAt > (updated.trend?.steadySince ?? Infinity) &&
     isWeakerPrimary(report, lastPrimary.report);
-  const isOut = generation !== undefined &&
-    (generation < epoch || (generation > epoch && isOutdone));
-  return isOut ? { ...updated, role: "outdated", claim: undefined } : asPlainReplica(updated);
+  const isOutdated = generation !== undefined &&
+    (generation < epoch || (generation > epoch && isCopy));
+  return isOutdated ? { ...updated, role: "outdated", claim: undefined } : asPlainReplica(updated);
 }
 
 /** Whether a server has fewer standbys than the other, or as many and fewer transactions. */

@@ -8,7 +8,14 @@
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LastPrimary, Member, Topology } from "../../model/topology.ts";
-import { findMember, isAlike, isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
+import {
+  findMember,
+  isAlike,
+  isInReadOnlyMode,
+  isSameServer,
+  reportOf,
+  writersOf,
+} from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
 import { BRIEF_MS, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
@@ -16,8 +23,8 @@ import { isForeign } from "./system-identifier.ts";
 /** A write that began this long after the last replicated commit was not merely open (our choice). */
 const LOST_AFTER_MS = 500;
 
-const LOST = "Writes that it acknowledged may be gone";
-const SAVE = ": save what is needed from the former server before it is rewound";
+const LOSS_WARNING = "Writes that it acknowledged may be gone";
+const SAVE_ADVICE = ": save what is needed from the former server before it is rewound";
 
 type Loss = Pick<HistoryEventRecord, "lostTransactions" | "lostMs">;
 
@@ -50,15 +57,16 @@ export function adoptHistory(topology: Topology, primary: Member): Topology {
   const system = primary.role === "foreign" ? primary.system : topology.system;
   const epoch = generation ?? 0;
   const members = topology.members.map((m): Member => {
-    const told = m.said?.report;
+    const lastReport = m.said?.report;
     if (isForeign({ system }, m)) return m.role === "foreign" ? m : { ...m, role: "foreign" };
     if (m.role === "foreign") {
-      const isRival = told?.role === "primary" && !isSameServer(told, report);
+      const isRival = lastReport?.role === "primary" && !isSameServer(lastReport, report);
       return { ...m, role: isRival ? "outdated" : "replica", bar: undefined };
     }
     if (m.role !== "replica") return m;
     // It has rows that the primary lacks, and cannot follow it.
-    const hasMore = told?.receiving === false && (told.transactions ?? 0) > transactions;
+    const hasMore = lastReport?.receiving === false &&
+      (lastReport.transactions ?? 0) > transactions;
     const isAhead = hasMore || (m.timeline ?? 0) > epoch;
     return isAhead ? { ...m, role: "outdated", timeline: undefined } : m;
   });
@@ -91,35 +99,33 @@ export function historyChange(
   after: Topology,
   now: number,
 ): HistoryEventRecord | undefined {
-  const known = metTogether(before, now).map(({ endpoint }) => endpoint.id);
-  const losers = metTogether(after, now).filter(({ endpoint, absence }) =>
+  const known = recentLosers(before, now).map(({ endpoint }) => endpoint.id);
+  const losers = recentLosers(after, now).filter(({ endpoint, absence }) =>
     absence === undefined && !known.includes(endpoint.id)
   );
-  const written = losers.find(({ load, said }) =>
-    (load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(said?.report)
-  );
-  const from = written?.endpoint.id;
+  const writtenTo = losers.find((m) => (m.load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(reportOf(m)));
+  const from = writtenTo?.endpoint.id;
   const endpoint = after.lastPrimary?.id;
   // A server that only answered sooner than the primary, and got no write, was no primary of this process.
   const wasEarly = after.firstRoundUntil === Infinity ||
-    (written === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
+    (writtenTo === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
   const change = wasEarly ? undefined : changeOfPrimary(before, after);
   if (change !== undefined || from === undefined || endpoint === undefined) return change;
   const because =
     `Endpoint "${endpoint}" is the primary; "${from}" claims to be it too, and took ` +
-    `writes of this process before that was known. ${LOST}${SAVE}`;
+    `writes of this process before that was known. ${LOSS_WARNING}${SAVE_ADVICE}`;
   return { type: "history", endpoint, from, change: "lostWrites", because };
 }
 
 /** The servers that this process has just met together with the primary, and that have lost against it. */
-function metTogether(topology: Topology, now: number): readonly Member[] {
+function recentLosers(topology: Topology, now: number): readonly Member[] {
   const primary = findMember(topology, topology.lastPrimary?.id ?? "");
   if (primary?.role !== "primary") return [];
   return topology.members.filter((m) =>
     m.role === "outdated" && [m, primary].every(({ claim }) =>
       claim?.wasReplica === false && now - claim.since < BRIEF_MS
     ) &&
-    !isSameServer(m.said?.report, primary.said?.report)
+    !isSameServer(reportOf(m), reportOf(primary))
   );
 }
 
@@ -135,7 +141,7 @@ function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord 
     const because =
       `${opening} with the system identifier ${present.system}; that of "${former.id}" was ` +
       `${old.system}. An upgrade or a blue/green switch does that. Whatever was not copied to the ` +
-      `new database is gone: the old one was last seen at ${placeOf(old)}`;
+      `new database is gone: the old one was last seen at ${formatPosition(old)}`;
     return { ...event, change: "otherSystem", because };
   }
   if (old.generation === undefined || present.generation === undefined) return undefined;
@@ -146,18 +152,18 @@ function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord 
   const member = findMember(former.id === next.id ? before : after, former.id);
   const lost = lossOf(former, member, untilAt, present);
   if (!isOlder && lost === undefined) return undefined;
-  const kept = placeOf({ ...present, position: keptPosition(old, present) ?? 0 });
+  const kept = formatPosition({ ...present, position: keptPosition(old, present) ?? 0 });
   const because =
     `${opening} from ${kept}; "${former.id}" ${describeLastSeen(old, present, member)}. ` +
-    `${LOST}${describeAmounts(lost)}${SAVE}`;
+    `${LOSS_WARNING}${describeAmounts(lost)}${SAVE_ADVICE}`;
   return { ...event, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
 }
 
 function describeLastSeen(old: RoleReport, next: RoleReport, member: Member | undefined): string {
-  const position = Math.max(old.position ?? 0, toldToSessions(old, member));
+  const position = Math.max(old.position ?? 0, lastSessionPosition(old, member));
   // The last known position may be from before the lost writes, and would then mislead.
   return position > (keptPosition(old, next) ?? 0)
-    ? `was last seen at ${placeOf({ ...old, position })}`
+    ? `was last seen at ${formatPosition({ ...old, position })}`
     : `was on timeline ${old.generation}`;
 }
 
@@ -200,7 +206,9 @@ function lacksWal(old: RoleReport, next: RoleReport, member: Member | undefined)
   const kept = keptPosition(old, next) ?? Infinity;
   // A session's position proves no loss after a promotion: it may include other sessions' changes
   // that were never acknowledged.
-  if (!isPromotion(old, next) && toldToSessions(old, member) - kept > HEADER_BYTES) return true;
+  if (!isPromotion(old, next) && lastSessionPosition(old, member) - kept > HEADER_BYTES) {
+    return true;
+  }
   return (old.position ?? 0) - kept > IDLE_BYTES ||
     (member?.absence?.position ?? 0) - kept > HEADER_BYTES;
 }
@@ -215,13 +223,13 @@ function isPromotion(old: RoleReport, next: RoleReport): boolean {
 }
 
 /** The last position that the server of this report told a session; 0: none. */
-function toldToSessions({ server }: RoleReport, member: Member | undefined): number {
+function lastSessionPosition({ server }: RoleReport, member: Member | undefined): number {
   const reached = member?.load.reached;
   return reached !== undefined && reached.server === server ? reached.position : 0;
 }
 
 /** A WAL position as PostgreSQL writes it, with its timeline. */
-function placeOf({ generation = 0, position = 0 }: RoleReport): string {
+function formatPosition({ generation = 0, position = 0 }: RoleReport): string {
   const halves = [Math.floor(position / 2 ** 32), position % 2 ** 32];
   const text = halves.map((half) => half.toString(16).toUpperCase()).join("/");
   return `${position === 0 ? "" : `${text} on `}timeline ${generation}`;

@@ -237,8 +237,8 @@ function isMerelyLagging(
   return stalledMs < IN_TRANSIT_MS || lastCommitAgeMs < STUCK_AFTER_MS;
 }
 
-function isPresumed({ presumption, said }: Member, epoch: number): boolean {
-  return said?.report.role === "replica" && presumption !== undefined &&
+function isPresumed({ presumption, said: lastReport }: Member, epoch: number): boolean {
+  return lastReport?.report.role === "replica" && presumption !== undefined &&
     (presumption.epoch ?? epoch) === epoch;
 }
 
@@ -256,7 +256,7 @@ export function livingPrimary({ members, epoch }: Topology): Member | undefined 
 }
 
 function isOtherServer(one: Member, primary: Member): boolean {
-  return one !== primary && !isSameServer(one.said?.report, primary.said?.report);
+  return one !== primary && !isSameServer(reportOf(one), reportOf(primary));
 }
 
 /**
@@ -270,13 +270,13 @@ export function comparedWith(topology: Topology, member: Member): readonly Membe
 /** The reachable servers of this cluster that report a primary's WAL position. */
 function sourcesOf({ members }: Topology): readonly Member[] {
   return members.filter((one) =>
-    one.said?.report.position !== undefined && one.absence === undefined && one.role !== "foreign"
+    reportOf(one).position !== undefined && one.absence === undefined && one.role !== "foreign"
   );
 }
 
 /** Whether an outdated replica receives WAL, and reports its position but not its timeline. */
-function isUnproven({ role, said }: Member): boolean {
-  const { receiving, timeline, receivedPosition } = said?.report ?? {};
+function isUnproven({ role, said: lastReport }: Member): boolean {
+  const { receiving, timeline, receivedPosition } = lastReport?.report ?? {};
   return role === "outdated" && receiving === true && timeline === undefined &&
     receivedPosition !== undefined;
 }
@@ -291,7 +291,7 @@ function followsByPosition(
   report: RoleReport,
   now: number,
 ): boolean | undefined {
-  const sources = comparedWith(topology, member).filter((one) => one.said?.report.followers !== 0);
+  const sources = comparedWith(topology, member).filter((one) => reportOf(one).followers !== 0);
   const primary = sources.find(({ role, generation }) =>
     role === "primary" && generation === topology.epoch
   );
@@ -336,12 +336,12 @@ export function isBehind(member: Member, epoch: number): boolean {
  */
 export function newestOf(
   { timeline }: Member,
-  { role, timeline: told, generation, replayedTimeline, receivedPosition }: RoleReport,
+  { role, timeline: receivedTimeline, generation, replayedTimeline, receivedPosition }: RoleReport,
 ): number | undefined {
   // The control file's timeline may be out of date. Without another timeline it is used only if the
   // report has a WAL position, by which a healthy replica can prove that it follows the primary.
   const replayed = receivedPosition === undefined ? undefined : replayedTimeline;
-  const newest = role === "primary" ? generation : told ?? replayed;
+  const newest = role === "primary" ? generation : receivedTimeline ?? replayed;
   if (newest === undefined) return timeline;
   return Math.max(timeline ?? 0, newest, replayedTimeline ?? 0);
 }

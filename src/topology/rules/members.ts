@@ -58,12 +58,12 @@ export function validBar(bar: Member["bar"], report: RoleReport): Member["bar"] 
   return isSame || bar.reason === "foreign" ? bar : undefined;
 }
 
-export function reportOf({ said }: Member): RoleReport {
-  return said?.report ?? { role: "replica" };
+export function reportOf({ said: lastReport }: Member): RoleReport {
+  return lastReport?.report ?? { role: "replica" };
 }
 
-export function transactionsOf({ said }: Member): number {
-  return said?.report.transactions ?? 0;
+export function transactionsOf({ said: lastReport }: Member): number {
+  return lastReport?.report.transactions ?? 0;
 }
 
 /** The member as a replica that never was a primary: its address leads to other servers too. */

@@ -25,6 +25,7 @@ import {
   isSame,
   isSameServer,
   replaceMember,
+  reportOf,
   runningPrimaries,
   withMembers,
 } from "./members.ts";
@@ -44,12 +45,12 @@ export function startEpoch(topology: Topology, primary: Member): Topology {
 }
 
 /** The limit on decisions for one member: each settles one, and may reopen another. */
-const MAX_RULINGS_PER_MEMBER = 3;
+const MAX_DECISIONS_PER_MEMBER = 3;
 
 /** Decides which claimant is the primary, as far as that is known. */
 export function decideClaims(topology: Topology, now: number): Topology {
   let settled = topology;
-  for (let left = MAX_RULINGS_PER_MEMBER * topology.members.length; left > 0; left--) {
+  for (let left = MAX_DECISIONS_PER_MEMBER * topology.members.length; left > 0; left--) {
     const next = decideFirst(settled, now);
     if (next === settled) break;
     settled = next;
@@ -63,10 +64,10 @@ function decideFirst(topology: Topology, now: number): Topology {
     const leader = presentPrimary(topology, member);
     const isOlder = isOlderClaim(topology, member, leader);
     // While a claim waited, another server of that generation or a newer one may have got the role.
-    const isLate = isOlder ||
+    const isSuperseded = isOlder ||
       (leader?.role === "primary" && isCurrent(topology, member.claim?.generation) &&
-        !isSameServer(member.said?.report, leader.said?.report));
-    if ((member.role === "replica" || member.role === "unknown") && isLate) {
+        !isSameServer(reportOf(member), reportOf(leader)));
+    if ((member.role === "replica" || member.role === "unknown") && isSuperseded) {
       return replaceMember(topology, { ...member, role: "outdated" });
     }
     if (isOlder) continue;
@@ -110,13 +111,13 @@ function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | un
  */
 function isClaimant(
   { generations, epoch }: Topology,
-  { role, said, claim, appointed, draining, absence }: Member,
+  { role, said: lastReport, claim, appointed, draining, absence }: Member,
   leader: Member | undefined,
 ): boolean {
   if (role === "foreign" || appointed === true || draining) return false;
   // A primary that was given up is not taken back for what it reported before it died.
   if (role === "outdated" && absence !== undefined) return false;
-  if (said?.report.role !== "primary" || claim === undefined) return false;
+  if (lastReport?.report.role !== "primary" || claim === undefined) return false;
   if (generations !== true || claim.generation > epoch) return true;
   return claim.generation === epoch && leader === undefined && role !== "primary";
 }
@@ -129,7 +130,7 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
   return others.find(({ role }) => role === "primary") ??
     // A handshake alone does not end a primary's claim.
     others.find((m) =>
-      m.said?.report.role === "primary" && !isBarred(m.role) && isCurrent(topology, m.generation)
+      reportOf(m).role === "primary" && !isBarred(m.role) && isCurrent(topology, m.generation)
     ) ??
     // Before there is a primary, an older claim is the rival.
     others.find((m) =>
@@ -167,20 +168,25 @@ export function makePrimary(
   const next = withMembers(topology, (m) => {
     if (m.endpoint.id === id) return isSame(m, primary) ? m : primary;
     // An endpoint that is being removed may finish its statements: its server is still the primary.
-    if (m.role === "primary" && isSameServer(m.said?.report, primary.said?.report)) {
+    if (m.role === "primary" && isSameServer(reportOf(m), reportOf(primary))) {
       if (m.draining) return m;
       if (areRivals(m, primary)) return asPlainReplica(m);
     }
-    const isOut = (m.role === "primary" && loses(m)) ||
+    const isOutdated = (m.role === "primary" && loses(m)) ||
       (m.role === "replica" && generations === true && isBehind(m, epoch));
-    return isOut ? { ...m, role: "outdated" } : m;
+    return isOutdated ? { ...m, role: "outdated" } : m;
   });
-  const isCounted = next !== topology && generations !== true && isNews(topology, next.members, id);
-  return isCounted ? { ...next, epoch: epoch + 1 } : next;
+  const startsEpoch = next !== topology && generations !== true &&
+    hasPrimaryChanged(topology, next.members, id);
+  return startsEpoch ? { ...next, epoch: epoch + 1 } : next;
 }
 
 /** Whether the primary has changed. The first one, if it was declared so, is no change. */
-function isNews({ members: before }: Topology, after: readonly Member[], id: string): boolean {
+function hasPrimaryChanged(
+  { members: before }: Topology,
+  after: readonly Member[],
+  id: string,
+): boolean {
   return before.some((m, i) => {
     if (m.endpoint.id !== id) return m !== after[i];
     return m.role !== "primary" && m.confirmedAt !== undefined;

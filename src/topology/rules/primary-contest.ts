@@ -70,8 +70,10 @@ export function unanswered(contest: Contest): readonly Member[] {
   const changedAt = Math.max(since, older?.absence?.since ?? since);
   const missedAt = older?.absence?.at ?? since;
   // Without a rival, a replica that may not tell its timeline cannot outweigh a follower.
-  const isFollowed = older?.said === undefined && (newer.said?.report.followers ?? 0) > 0;
-  const voters = replicas.filter(({ said }) => !isFollowed || said?.report.timeline !== undefined);
+  const isFollowed = older?.said === undefined && (reportOf(newer).followers ?? 0) > 0;
+  const voters = replicas.filter(({ said: lastReport }) =>
+    !isFollowed || lastReport?.report.timeline !== undefined
+  );
   // Two servers' transactions can only be compared at about the same time.
   const comparedAt = Math.max(since, (newer.said?.at ?? 0) - RECENT_MS);
   return [
@@ -84,39 +86,40 @@ export function unanswered(contest: Contest): readonly Member[] {
 
 /** How many transactions the newer one is known to lack; 0: none, or it is not known. */
 export function missingTransactions({ newer, older, replicas }: Contest): number {
-  const others = replicas.filter((one) => isOfOlder(one, newer, older));
-  return missingBeside(newer, older === undefined ? others : [older, ...others]);
+  const others = replicas.filter((one) => isOnOlderTimeline(one, newer, older));
+  return missingComparedWith(newer, older === undefined ? others : [older, ...others]);
 }
 
 /** Whether its report contains anything that could speak for or against it. */
-export function hasEvidence({ said }: Member): boolean {
-  return said?.report.followers !== undefined || said?.report.transactions !== undefined;
+export function hasEvidence({ said: lastReport }: Member): boolean {
+  return lastReport?.report.followers !== undefined ||
+    lastReport?.report.transactions !== undefined;
 }
 
-function isOutOfDate({ absence, said }: Member, at: number): boolean {
-  return absence === undefined && said !== undefined && said.at < at;
+function isOutOfDate({ absence, said: lastReport }: Member, at: number): boolean {
+  return absence === undefined && lastReport !== undefined && lastReport.at < at;
 }
 
 /** Positive: more replicas follow the newer one. */
 export function followersLead({ newer, older, replicas }: Contest): number {
-  const isSame = newer.generation === older?.generation;
+  const isSameTimeline = newer.generation === older?.generation;
   // Of one generation, a replica's report does not show which of the two it follows.
-  const present = isSame ? [] : replicas.filter(({ absence }) => absence === undefined);
+  const present = isSameTimeline ? [] : replicas.filter(({ absence }) => absence === undefined);
   // There may be another server of its generation that has not reported yet.
-  const mine = newer.said?.report.followers === 0
+  const followingNewer = reportOf(newer).followers === 0
     ? 0
-    : present.filter(({ said }) =>
-      said?.report.receiving === true && said.report.timeline === newer.generation
+    : present.filter(({ said: lastReport }) =>
+      lastReport?.report.receiving === true && lastReport.report.timeline === newer.generation
     ).length;
-  const theirs =
+  const followingOlder =
     present.filter((one) =>
-      one.said?.report.timeline !== undefined && mayFollowOlder(one, newer, older)
+      reportOf(one).timeline !== undefined && mayFollowOlder(one, newer, older)
     ).length;
-  if (mine + theirs > 0) return mine - theirs;
+  if (followingNewer + followingOlder > 0) return followingNewer - followingOlder;
   const others = older?.absence === undefined ? older?.said?.report.followers ?? 0 : 0;
   // A server also counts archivers, backups and standbys that are not listed.
-  const listed = replicas.filter((m) => !m.absence && m.said?.report.receiving === true).length;
-  return Math.min(newer.said?.report.followers ?? 0, listed) - Math.min(others, listed);
+  const listed = replicas.filter((m) => !m.absence && reportOf(m).receiving === true).length;
+  return Math.min(reportOf(newer).followers ?? 0, listed) - Math.min(others, listed);
 }
 
 /**
@@ -131,10 +134,10 @@ export function lacksAny(contest: Contest): boolean {
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
   // Whether a replica has a transaction that the newer primary lacked when it was promoted, apart from the last ones.
   const hasMore = (replica: Member): boolean => {
-    const at = replica.said?.report.replicatedAt;
+    const at = reportOf(replica).replicatedAt;
     return at !== undefined && replicatedAt !== undefined
       ? at - replicatedAt > underwayMs
-      : isOfOlder(replica, newer, older) && missingBeside(newer, [replica]) > 0;
+      : isOnOlderTimeline(replica, newer, older) && missingComparedWith(newer, [replica]) > 0;
   };
   if (hadMore || replicas.some(hasMore)) return true;
   if (older?.said === undefined) return false;
@@ -149,27 +152,27 @@ function endsBeforeOlder(newer: Member, older: Member, wasGone: boolean): boolea
   if (wasGone && absence?.position !== undefined && keptPosition !== Infinity) {
     return absence.position - keptPosition > HEADER_BYTES;
   }
-  return missingBeside(newer, [older]) > 0 ||
+  return missingComparedWith(newer, [older]) > 0 ||
     (reportOf(older).position ?? 0) - keptPosition > IDLE_BYTES;
 }
 
-function missingBeside({ claim }: Member, others: readonly Member[]): number {
-  const has = claim?.transactions ?? Infinity;
-  return Math.max(0, ...others.map((one) => transactionsOf(one) - has));
+function missingComparedWith({ claim }: Member, others: readonly Member[]): number {
+  const atPromotion = claim?.transactions ?? Infinity;
+  return Math.max(0, ...others.map((one) => transactionsOf(one) - atPromotion));
 }
 
 function mayFollowOlder(replica: Member, newer: Member, older: Member | undefined): boolean {
-  const { receiving, timeline } = replica.said?.report ?? {};
-  return receiving === true && (timeline === undefined || isOfOlder(replica, newer, older));
+  const { receiving, timeline } = reportOf(replica);
+  return receiving === true && (timeline === undefined || isOnOlderTimeline(replica, newer, older));
 }
 
 /** Whether a replica has the older one's changes, and not those of an earlier primary. */
-function isOfOlder(
-  { role, said }: Member,
+function isOnOlderTimeline(
+  { role, said: lastReport }: Member,
   { generation = 0 }: Member,
   older: Member | undefined,
 ): boolean {
-  const timeline = said?.report.timeline;
+  const timeline = lastReport?.report.timeline;
   if (timeline === undefined) return role === "replica";
   return older?.generation === undefined ? timeline < generation : timeline === older.generation;
 }

@@ -45,14 +45,14 @@ export interface ReportContext {
  */
 export function nextRejoinStatus(
   before: RejoinStatus | undefined,
-  hearing: ReportContext,
+  context: ReportContext,
   now: number,
 ): RejoinStatus | undefined {
-  if (!isBarred(hearing.member.role)) {
+  if (!isBarred(context.member.role)) {
     if (before === undefined || before.state === "takenBack") return before;
     return { state: "takenBack", because: "Its role is right again", since: now };
   }
-  const status = statusOf(before, hearing, now);
+  const status = statusOf(before, context, now);
   const isSame = before?.state === status.state &&
     (before.because === status.because ||
       (status.about !== undefined && before.about === status.about));
@@ -61,10 +61,10 @@ export function nextRejoinStatus(
 
 function statusOf(
   before: RejoinStatus | undefined,
-  hearing: ReportContext,
+  context: ReportContext,
   now: number,
 ): Omit<RejoinStatus, "since"> {
-  const { topology, member, report } = hearing;
+  const { topology, member, report } = context;
   const { epoch } = topology;
   if (member.role === "foreign") {
     return {
@@ -104,7 +104,7 @@ function statusOf(
   const about = `${timeline} ${epoch}`;
   const isLate = before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS;
   // A replica that has diverged keeps that status as long as both timelines are the same.
-  if (before?.about === about || (isLate && hasDiverged(hearing, now))) {
+  if (before?.about === about || (isLate && hasDiverged(context, now))) {
     return { state: "diverged", because: explainDiverged(timeline, epoch), about };
   }
   const advice = receivedPosition === undefined
@@ -134,11 +134,11 @@ function hasDiverged({ topology, member, report }: ReportContext, now: number): 
 export function secondPrimaries(topology: Topology): readonly Member[] {
   if (topology.vacantSince !== undefined) return [];
   const leader = primaryOf(topology);
-  return topology.members.filter(({ role, said, absence, claim, generation }) => {
-    if (role !== "outdated" || absence !== undefined || said?.report.role !== "primary") {
+  return topology.members.filter(({ role, said: lastReport, absence, claim, generation }) => {
+    if (role !== "outdated" || absence !== undefined || lastReport?.report.role !== "primary") {
       return false;
     }
-    if (generation === undefined || said.report.refusesWrites === true) return false;
+    if (generation === undefined || lastReport.report.refusesWrites === true) return false;
     const [one, other] = [claim?.forkedAt, leader?.claim?.forkedAt];
     return generation !== leader?.generation || topology.disputed !== undefined ||
       (one !== undefined && other !== undefined && one !== other);

@@ -62,7 +62,7 @@ export function followSolePrimary(
   if (leader !== undefined) {
     const next = claimants.find((m) =>
       m.role === "foreign" && !isInReadOnlyMode(reportOf(m)) &&
-      (isBack(topology, m, leader, now) ||
+      (isFormerClusterBack(topology, m, leader, now) ||
         (mayCutOver(policy) && replacesFenced(topology, m, leader, now)))
     );
     return next === undefined ? topology : adoptHistory(topology, next);
@@ -71,17 +71,20 @@ export function followSolePrimary(
     rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
   );
   if (best === undefined || isReachedByOthers(topology, now)) return topology;
-  const isDue = hasWaited(topology, best, patienceMs(topology, best, policy));
+  const isDue = hasWaited(topology, best, requiredWaitMs(topology, best, policy));
   return isDue && !isPrimaryStreaming(topology, best, now)
     ? adoptHistory(topology, best)
     : topology;
 }
 
 /** Whether the endpoint's latest answer was that of a primary, and it does not have that role. */
-function isUnusedPrimary({ role, said, absence, confirmedAt }: Member): boolean {
-  if (role === "primary" || absence !== undefined || said?.report.role !== "primary") return false;
+function isUnusedPrimary({ role, said: lastReport, absence, confirmedAt }: Member): boolean {
+  if (role === "primary" || absence !== undefined || lastReport?.report.role !== "primary") {
+    return false;
+  }
   // Without generations `topology.ts` follows a repeated claim by itself.
-  return said.at === confirmedAt && (said.report.generation !== undefined || role === "foreign");
+  return lastReport.at === confirmedAt &&
+    (lastReport.report.generation !== undefined || role === "foreign");
 }
 
 const OTHER_SYSTEM = 0;
@@ -110,7 +113,7 @@ function isPromoted({ claim, bar }: Member, after = -Infinity): boolean {
 }
 
 /** How long it must have been the only living primary. */
-function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
+function requiredWaitMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
   const { lastPrimary, decision } = topology;
   if (isSameServer(lastPrimary?.report, reportOf(member)) && !member.bar) {
     return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
@@ -121,27 +124,29 @@ function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): 
   // Only replicas have said which database is meant.
   if (decision === undefined && member.role === "foreign") return 0;
   const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
-  return policy.failover === "automatic" && !isAlone ? AUTOMATIC_MS : platformMs(topology, member);
+  return policy.failover === "automatic" && !isAlone
+    ? AUTOMATIC_MS
+    : waitForPlatformMs(topology, member);
 }
 
-function platformMs(topology: Topology, member: Member): number {
+function waitForPlatformMs(topology: Topology, member: Member): number {
   const { generation = 0, followers = 0, refusesWrites } = reportOf(member);
   const rank = rankOf(topology, member);
   const epoch = generationOf(topology);
   if (refusesWrites === true) return BRIEF_MS;
   if (rank >= PROMOTED) return 0;
   if (rank === OWN_ADDRESS) return member.role !== "foreign" && generation < epoch ? SETTLE_MS : 0;
-  const hasBetter = followers === 0 &&
+  const hasBetterReplica = followers === 0 &&
     replicasOf(topology).some((m) =>
       rank === OTHER_SYSTEM || transactionsOf(m) > transactionsOf(member)
     );
   if (rank !== SAME_SYSTEM || !mayHaveBeenPromoted(topology, member)) {
-    return hasBetter ? PROMOTION_MS : BRIEF_MS;
+    return hasBetterReplica ? PROMOTION_MS : BRIEF_MS;
   }
   const isAnyUnheard = topology.members.some((m) =>
     m.said === undefined && m.absence === undefined
   );
-  return hasBetter || isAnyUnheard ? BRIEF_MS / 2 : 0;
+  return hasBetterReplica || isAnyUnheard ? BRIEF_MS / 2 : 0;
 }
 
 /** Whether the server's report fits a promotion, which a process that has just started did not see. */
@@ -173,16 +178,16 @@ function hasWaited(topology: Topology, member: Member, waitMs: number): boolean 
 function isPrimaryStreaming(topology: Topology, member: Member, now: number): boolean {
   const { lastPrimary, decision, vacantSince = now } = topology;
   const rank = rankOf(topology, member);
-  const own = reportOf(member);
-  if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, own)) return false;
-  const isOwn = rank !== OTHER_SYSTEM;
-  if (decision === undefined && !isOwn) return false;
+  const candidateReport = reportOf(member);
+  if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, candidateReport)) return false;
+  const isSameCluster = rank !== OTHER_SYSTEM;
+  if (decision === undefined && !isSameCluster) return false;
   const receivers = replicasOf(topology).filter((m) => reportOf(m).receiving === true);
   return receivers.some((replica) => {
     const { timeline } = reportOf(replica);
-    const mayFollowIt = isOwn && (own.followers ?? 0) > 0 &&
-      (timeline === undefined || timeline === own.generation);
-    if (mayFollowIt) return false;
+    const mayFollowCandidate = isSameCluster && (candidateReport.followers ?? 0) > 0 &&
+      (timeline === undefined || timeline === candidateReport.generation);
+    if (mayFollowCandidate) return false;
     // The replicas of a frozen primary report that they receive for a minute, but get nothing.
     const grewAfter = replica.trend?.grewAfter ?? -Infinity;
     if (rank === PROMOTED) return grewAfter > Math.max(vacantSince, now - SETTLE_MS);
@@ -191,7 +196,12 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
 }
 
 /** Whether the cluster that was left takes writes again. A new client would choose it, so all agree. */
-function isBack(topology: Topology, member: Member, leader: Member, now: number): boolean {
+function isFormerClusterBack(
+  topology: Topology,
+  member: Member,
+  leader: Member,
+  now: number,
+): boolean {
   const { decision, members } = topology;
   if (member.said?.at !== now || leader.said === undefined) return false;
   if (decision?.id !== leader.endpoint.id || decision.former?.system !== member.system) {
@@ -219,7 +229,7 @@ function replacesFenced(topology: Topology, member: Member, leader: Member, now:
 
 /** The replicas of the present database that answer. */
 function replicasOf({ members }: Topology): readonly Member[] {
-  return members.filter(({ role, said, absence }) =>
-    role !== "foreign" && absence === undefined && said?.report.role === "replica"
+  return members.filter(({ role, said: lastReport, absence }) =>
+    role !== "foreign" && absence === undefined && lastReport?.report.role === "replica"
   );
 }

@@ -7,6 +7,7 @@
 import type { Role } from "../../model/endpoint.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
+import { reportOf } from "./members.ts";
 
 /** Whether an endpoint is known to belong to another database than the rest. */
 export function isForeign(
@@ -21,13 +22,13 @@ export function isForeign(
  * `foreign`.
  */
 export function withSystem(topology: Topology, id: string, report: RoleReport): Topology {
-  const { system: told, role } = report;
-  if (told === undefined) return topology;
+  const { system: reportedSystem, role } = report;
+  if (reportedSystem === undefined) return topology;
   const noted = topology.members.map((m): Member => {
-    if (m.endpoint.id !== id || m.system === told) return m;
-    return { ...m, ...(m.system === undefined ? {} : NO_PAST), system: told };
+    if (m.endpoint.id !== id || m.system === reportedSystem) return m;
+    return { ...m, ...(m.system === undefined ? {} : NO_PAST), system: reportedSystem };
   });
-  const system = topology.system ?? established(noted, id, told, role);
+  const system = topology.system ?? establishedSystem(noted, id, reportedSystem, role);
   const members = noted.map((m): Member => {
     const isBarred = isForeign({ system }, m) && m.role !== "foreign";
     return isBarred ? { ...m, role: "foreign", rightSince: undefined } : m;
@@ -59,21 +60,21 @@ const NO_PAST = {
  * endpoint has a say, or that was seen as a replica before. Until then it is one that two endpoints
  * report, and no other two.
  */
-function established(
+function establishedSystem(
   members: readonly Member[],
   id: string,
-  told: string,
+  reportedSystem: string,
   role: Role,
 ): string | undefined {
   const isTrusted = decidersOf(members).some(({ endpoint }) => endpoint.id === id) ||
     members.some((m) => m.endpoint.id === id && m.said?.report.role === "replica");
-  if (role === "primary" && isTrusted) return told;
+  if (role === "primary" && isTrusted) return reportedSystem;
   const votes = (system: string | undefined): number =>
     members.filter((m) => m.system === system).length;
-  const isMost = members.every((m) =>
-    m.system === told || m.system === undefined || votes(m.system) < votes(told)
+  const hasMostVotes = members.every((m) =>
+    m.system === reportedSystem || m.system === undefined || votes(m.system) < votes(reportedSystem)
   );
-  return votes(told) >= 2 && isMost ? told : undefined;
+  return votes(reportedSystem) >= 2 && hasMostVotes ? reportedSystem : undefined;
 }
 
 /**
@@ -98,23 +99,23 @@ const DECIDERS_MS = 3_000;
  * replica it must belong to the database of the others: a logical subscriber is a primary too.
  */
 export function mayTakeWrites({ members, decision }: Topology, member: Member): boolean {
-  const { endpoint, system, said, claim, trend, appointed } = member;
+  const { endpoint, system, said: lastReport, claim, trend, appointed } = member;
   const others = members.filter((m) => m.endpoint.role !== "replica");
   if (endpoint.role !== "replica" || system === undefined || others.length === 0) return true;
   if (appointed === true || decision?.id === endpoint.id) return true;
   const known = [decision, ...others].flatMap((one) => one?.system ?? []);
   if (known.length > 0) return known.includes(system);
   // No other endpoint has answered. A server on its first timeline never was a standby.
-  if (said?.report.generation === 1) return false;
+  if (lastReport?.report.generation === 1) return false;
   // Another client has seen it as the primary, or this one as a replica.
   if (member.role === "primary" || claim?.wasReplica === true) return true;
   return others.every(({ absence }) => absence !== undefined) ||
-    (said?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
+    (lastReport?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
 }
 
 /** Why a server that runs as a primary gets no writes, if its database is the reason. */
 export function whyPassedOver(topology: Topology, member: Member): string | undefined {
-  if (member.said?.report.role !== "primary" || member.absence !== undefined) return undefined;
+  if (reportOf(member).role !== "primary" || member.absence !== undefined) return undefined;
   if (isForeign(topology, member)) return "it belongs to another cluster";
   if (member.role === "primary" || mayTakeWrites(topology, member)) return undefined;
   return "another endpoint is listed first or as the primary, and nothing shows that both are of the same cluster";

@@ -64,6 +64,7 @@ import {
   isAlike,
   isSameServer,
   replaceMember,
+  reportOf,
   updateMember,
   validBar,
   withMembers,
@@ -238,13 +239,13 @@ function applyClaim(topology: Topology, member: Member, updated: Member): Topolo
   const rival = topology.members.find((m) => m.role === "primary" && areRivals(m, member));
   // If the endpoint that this generation was known of has gone, another one with the same is a
   // claim like any other.
-  const isItself = member.role !== "outdated" && member.claim?.generation === generation;
+  const repeatsClaim = member.role !== "outdated" && member.claim?.generation === generation;
   if (
     generation === undefined ||
-    (isCurrent(topology, generation) && (isItself || rival !== undefined))
+    (isCurrent(topology, generation) && (repeatsClaim || rival !== undefined))
   ) {
     const isBarred = rival !== undefined && keepsPrimary(rival, member, generation) &&
-      !isSameServer(rival.said?.report, report);
+      !isSameServer(reportOf(rival), report);
     if (isBarred) return replaceMember(topology, outdated);
     return makePrimary(topology, accepted, (m) => areRivals(m, member));
   }

@@ -13,9 +13,9 @@ export const MAX_SERVERS = 16;
 
 /** The trend after one more report. */
 export function nextTrend(member: Member, report: RoleReport, now: number): Trend {
-  const { trend, said, absence } = member;
+  const { trend, said: lastReport, absence } = member;
   const { role, generation, transactions = 0, receiving } = report;
-  const last = said?.report;
+  const last = lastReport?.report;
   const { steadySince = now, replicated = 0, grewAfter } = trend ?? {};
   const isSteady = absence === undefined && last?.role === role && last.generation === generation;
   const isIdleReplica = last?.role === "replica" && receiving !== true;
@@ -24,31 +24,31 @@ export function nextTrend(member: Member, report: RoleReport, now: number): Tren
     steadySince: isSteady ? steadySince : now,
     ...serversAtAddress(member, report, now),
     replicated: Math.max(transactions, isIdleReplica ? replicated : 0),
-    grewAfter: transactions > (last?.transactions ?? Infinity) ? said?.at : grewAfter,
+    grewAfter: transactions > (last?.transactions ?? Infinity) ? lastReport?.at : grewAfter,
   };
 }
 
 /** Since when the server is known to be in read-only mode; `undefined`: it is not in that mode. */
 function readOnlySince(
-  { trend, said }: Member,
+  { trend, said: lastReport }: Member,
   { transactions = 0, refusesWrites, readOnlyMs }: RoleReport,
   now: number,
 ): number | undefined {
   if (refusesWrites !== true && readOnlyMs === undefined) return undefined;
   // Read-only mode may have ended and begun again between two reports.
-  const isUnbroken = now - (said?.at ?? 0) <= CONFIRMED_MS ||
-    transactions === said?.report.transactions;
+  const isUnbroken = now - (lastReport?.at ?? 0) <= CONFIRMED_MS ||
+    transactions === lastReport?.report.transactions;
   const knownSince = isUnbroken ? trend?.readOnlySince : undefined;
   return Math.min(knownSince ?? now, now - (readOnlyMs ?? 0));
 }
 
 /** Which servers have answered at the endpoint's address, and whether it is a load balancer's. */
 function serversAtAddress(
-  { trend, said }: Member,
+  { trend, said: lastReport }: Member,
   { role, server }: RoleReport,
   now: number,
 ): Pick<Trend, "servers" | "restartedAt" | "isBalanced" | "reachesPrimary"> {
-  const last = said?.report;
+  const last = lastReport?.report;
   const servers = trend?.servers ?? [];
   // A restart gives a server a new id. So if an id returns after another id, two servers are
   // running behind the address.

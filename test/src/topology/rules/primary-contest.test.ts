@@ -229,8 +229,8 @@ describe("a process that starts when there are already two primaries", () => {
     ] as const,
   )("%s: chooses %s, in any order of responses", (scene, expected) => {
     for (const order of orders) {
-      const said = order.flatMap((i) => words[scene].slice(i, i + 1));
-      const all = after(cluster("a", "b", "c"), ...said, ...said);
+      const reports = order.flatMap((i) => words[scene].slice(i, i + 1));
+      const all = after(cluster("a", "b", "c"), ...reports, ...reports);
       expect([order, roles(all)[expected]]).toEqual([order, "primary"]);
     }
   });

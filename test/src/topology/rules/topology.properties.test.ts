@@ -275,8 +275,8 @@ test("a lone endpoint gets the role that it would get beside one without a say",
     access: anyAccess,
   });
   fc.assert(
-    fc.property(facts, fc.array(earlier, { maxLength: 2 }), report, (given, events, said) => {
-      const all: TopologyEvent[] = [...events, { type: "reported", id: "a", report: said }];
+    fc.property(facts, fc.array(earlier, { maxLength: 2 }), report, (given, events, lastReport) => {
+      const all: TopologyEvent[] = [...events, { type: "reported", id: "a", report: lastReport }];
       const after = (...members: Topology["members"]) =>
         all.reduce<Topology>((before, event, now) => stepTopology(before, event, now), {
           epoch: 0,

@@ -51,15 +51,15 @@ export function cluster(...ids: readonly string[]): Topology {
 export type Word = readonly [
   at: number,
   id: string,
-  said: RoleReport | "silence",
+  answer: RoleReport | "silence",
   position?: number,
 ];
 
 export function after(start: Topology, ...words: readonly Word[]): Topology {
-  return words.reduce((topology, [at, id, said, position]) => {
-    const event: TopologyEvent = said === "silence"
+  return words.reduce((topology, [at, id, answer, position]) => {
+    const event: TopologyEvent = answer === "silence"
       ? { type: "missed", id, position }
-      : { type: "reported", id, report: said };
+      : { type: "reported", id, report: answer };
     return stepTopology(topology, event, at * SECOND);
   }, start);
 }
