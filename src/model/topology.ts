@@ -132,7 +132,7 @@ export interface AssumedLineage {
 /** The endpoint that was the primary last, and its last report in that role. */
 export interface LastPrimary extends LastRoleReport {
   readonly id: string;
-  /** When it last reported that it takes writes. */
+  /** When the server last reported that it takes writes. */
   readonly writableAt: number;
 }
 
@@ -189,11 +189,11 @@ export interface Topology {
   readonly lastPrimary?: LastPrimary | undefined;
   /** @internal Who the primary is, or was last: by this client's own decision, or by the store's record. */
   readonly decision?: PrimaryDecision | undefined;
-  /** @internal What other clients see while this one has no primary. */
+  /** @internal What other clients see while this client has no primary. */
   readonly seenByOthers?: {
-    /** They reach the primary, and that counts until this time. */
+    /** Other clients reach the primary. That finding is valid until this time. */
     readonly primaryUntil?: number;
-    /** They have found this server to be the only running primary. */
+    /** Other clients have found this server to be the only running primary. */
     readonly alone?: { readonly id: string; readonly since: number };
   } | undefined;
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
@@ -204,7 +204,10 @@ export interface Topology {
     | undefined;
   /** @internal The ids of running primaries between which the facts do not decide. Writes are refused meanwhile. */
   readonly disputed?: readonly string[] | undefined;
-  /** When the claims that were held in the first round of probes had been applied; `Infinity`: they are just now. */
+  /**
+   * When the claims that were held in the first round of probes were applied; `Infinity`: they are
+   * being applied now.
+   */
   readonly firstRoundUntil?: number;
   /** The last `history` event, for the alert. */
   readonly historyChange?: { readonly at: number; readonly because: string } | undefined;
@@ -220,7 +223,10 @@ export function shownRole({ disputed }: Topology, { role, endpoint }: Member): O
   return role === "outdated" && disputed?.includes(endpoint.id) === true ? "unknown" : role;
 }
 
-/** Whether nothing can be written there. A reader's address has the role of a replica even if it reaches the primary. */
+/**
+ * Whether no write can succeed at the endpoint. The role alone does not show that: a reader's
+ * address has the role `replica` even if it reaches the primary.
+ */
 export function isOnlyReplica({ role, trend }: Member): boolean {
   return role === "replica" && trend?.reachesPrimary !== true;
 }

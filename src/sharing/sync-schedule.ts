@@ -129,7 +129,8 @@ async function syncIfUrgent(scope: SharingScope): Promise<void> {
   const { client } = scope;
   const { sharedState } = client;
   if (sharedState?.hasNews !== true) return;
-  // The caller may be a listener in the middle of a change.
+  // The caller may be a listener in the middle of a change. The report is built only after the
+  // caller's synchronous code has finished that change.
   await Promise.resolve();
   await syncAndFollowUp(scope, sharedState);
 }

@@ -25,7 +25,10 @@ export function noteStage(
   roleCheck.stageAt = runtime.clock.now();
 }
 
-/** Waits for answers to probes. The time in which this thread was busy counts as no server's silence. */
+/**
+ * Waits for answers to probes. If the timer fires late because this thread was busy, the probes'
+ * deadlines move by that delay, so that it does not count as a server's silence.
+ */
 export async function awaitAnswers(
   scope: TopologyScope,
   limitMs: number,
@@ -41,10 +44,13 @@ export async function awaitAnswers(
   }
 }
 
-/** The steps of a connect that a frozen server takes too: the socket is asked for, and its kernel accepts it. */
+/**
+ * The steps of a connect that succeed even if the server is frozen: the client asks for a socket,
+ * and the server's kernel accepts the connection.
+ */
 const SOCKET_STEPS = 2;
 
-/** A probe connects. Returns its `ConnectOptions.onProgress`. */
+/** Tracks the stages of a probe's login. Returns the callback for `ConnectOptions.onProgress`. */
 export function followLogin(client: TopologyClient, endpoint: TopologyEndpoint): () => void {
   let steps = 0;
   noteStage(client, endpoint, "loggingIn");
@@ -69,7 +75,8 @@ export function isEarlyClaim(
   const isTaken = members.some((m) =>
     m.role === "primary" && (of === undefined || m.endpoint.host?.of === of)
   );
-  // A declared primary says which database is meant. Without generations, hosts still have an order.
+  // A claim with a system identifier always waits, because a declared primary decides which cluster
+  // is meant. A host of a list waits even without generations, because the list's order decides.
   return mayBeOutdated || system !== undefined || (!isTaken && (generation ?? of) !== undefined);
 }
 
@@ -87,7 +94,7 @@ export async function holdClaim(
 ): Promise<boolean> {
   const { client } = scope;
   const now = scope.runtime.clock.now();
-  // The claims of an older round were cut off with their request.
+  // An old round is not joined: its claims were cut off with their request.
   const round: FirstRound =
     client.firstRound?.claims.size && now - client.firstRound.since < CONFIRMED_MS
       ? client.firstRound
@@ -100,19 +107,19 @@ export async function holdClaim(
   const woken = new Promise<void>((wake) =>
     round.claims.set(endpoint, { probes, wake, apply: applyClaim })
   );
-  // If all others stream from it, only those nearby are waited for.
+  // If all other endpoints stream from the claimant, the round waits only for nearby servers.
   const isFollowed = isFollowedBy(client.endpoints.size - 1, report);
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
     await awaitAnswers(scope, isFollowed ? SILENCE_MS.nearby : LOOK_MS, woken);
     if (isFollowed && round.claims.size === 1) break;
   }
-  // A request that was closed ends no other one's wait.
+  // A closed request withdraws its own claim, and leaves the round open for other requests.
   if (scope.over) round.claims.delete(endpoint);
   else applyClaims(client, round, probes);
   return isApplied;
 }
 
-/** The endpoint's probe has a result: ends the round if that was the last one. */
+/** Called when the endpoint's probe has a result. Ends the round if no other probe is awaited. */
 export function endRoundIfHeard(
   scope: TopologyScope,
   endpoint: TopologyEndpoint,
@@ -138,7 +145,7 @@ function isAnyAwaited(
   );
 }
 
-/** In the order of the endpoints, which decides between equals. */
+/** Applies the held claims in the order of the endpoints, so that the first listed wins a tie. */
 function applyClaims(client: TopologyClient, { claims }: FirstRound, probes: Probes): void {
   if (claims.size === 0) return;
   const order = [...client.endpoints.values()];

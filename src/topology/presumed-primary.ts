@@ -1,6 +1,7 @@
 /**
- * Where a service fails over behind each address, no endpoint can be an old primary, and a search would only cost requests
- * and wake computes. The first endpoint without a role is presumed to be the primary. A call that depends on this checks
+ * Where a managed service fails over behind each address, no endpoint can be an old primary. A
+ * search for the primary would only cost requests and wake suspended databases. So the first
+ * endpoint without a role is presumed to be the primary, and a call that depends on the role checks
  * it (`call/selection/check-role.ts`).
  *
  * @module
@@ -10,7 +11,11 @@ import { isUnasked } from "./first-round.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 import { updateTopology } from "./update-topology.ts";
 
-/** Whether a service monitors the servers behind the endpoint, and chooses among them. Of two HTTP APIs, one may replace the other. */
+/**
+ * Whether a service monitors the servers behind the endpoint, and chooses among them. holdfast's
+ * HTTP API counts only if it is the only endpoint, because one of two such APIs may replace the
+ * other.
+ */
 export function isManaged({ endpoints }: TopologyClient, { connector }: TopologyEndpoint): boolean {
   return connector.hasFixedRole === true || (connector.name === "remote" && endpoints.size === 1);
 }
@@ -20,7 +25,7 @@ export function selectsReplica({ connector }: Pick<TopologyEndpoint, "connector"
   return connector.hasFixedRole === true && connector.serverAddress?.target === "replica";
 }
 
-/** Whether the shared state has put the rows of any endpoint in doubt. */
+/** Whether the shared state suggests that any endpoint has outdated rows. */
 export function hasDoubtedRole({ endpoints }: TopologyClient): boolean {
   return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated === true);
 }
@@ -30,7 +35,7 @@ export function presumePrimary(client: TopologyClient): void {
   const { epoch, members } = client.topology;
   if (epoch > 0 || members.some(({ role }) => role === "primary") || hasDoubtedRole(client)) return;
   const all = [...client.endpoints.values()];
-  // Hyperdrive's login tells no role, and a lone binding has no rival.
+  // A login through Hyperdrive reports no role, and a single binding has no rival.
   const isLoneHyperdrive = all.length === 1 && all[0]?.connector.runsSteps === false;
   if (!isLoneHyperdrive && !all.every((one) => isManaged(client, one))) return;
   for (const endpoint of all) {
@@ -40,7 +45,7 @@ export function presumePrimary(client: TopologyClient): void {
       updateTopology(client, { type: "hinted", id, role: "replica" });
       continue;
     }
-    // Once it has been asked, its answer decides.
+    // An endpoint that was already presumed or probed gets its role from its own answer.
     if (presumption !== undefined || endpoint.roleCheck.stageAt > -Infinity) return;
     endpoint.presumption = endpoint.connector.places === true ? "askWithCall" : "askFirst";
     return updateTopology(client, { type: "hinted", id, role: "primary" });
@@ -52,7 +57,10 @@ export function isPresumed({ presumption, member }: TopologyEndpoint): boolean {
   return presumption !== undefined && member.role === "primary" && member.confirmedAt === undefined;
 }
 
-/** The endpoint to ask before this one's claim to be the primary counts: a later URL may lead to another branch. */
+/**
+ * An endpoint that is listed before the claimant, and has to be probed before the claim counts. A
+ * later URL may lead to another branch of the database, which is a primary too.
+ */
 export function earlierCandidate<E extends TopologyEndpoint>(
   { endpoints }: { readonly endpoints: ReadonlyMap<string, E> },
   claimant: E,

@@ -13,7 +13,10 @@ import type { Member, Topology } from "../model/topology.ts";
 import { isReached } from "../pool/reached.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
-/** Applies a change of the topology. `isAssigned`: an operator or a failover made it. */
+/**
+ * Records the primaries that a change of the topology has replaced. `isAssigned`: an operator or a
+ * failover made the change.
+ */
 export function noteReplacedPrimaries(
   client: TopologyClient,
   before: Topology,

@@ -1,6 +1,6 @@
 /**
- * Replication positions: how far each server has come in the stream of changes, as far as it was
- * reported, and counts of the reads that depend on it.
+ * The WAL position that each server has last reported, which decides whether it can serve a read
+ * with a bookmark, and the counters of such reads.
  *
  * @module
  */
@@ -49,7 +49,10 @@ function createHistory(former: ClusterHistory["former"]): ClusterHistory {
   };
 }
 
-/** Follows a change of the topology. `timelineBefore`: its generation until now. */
+/**
+ * Updates the cluster's history after a change of the topology. `timelineBefore` is the primary's
+ * timeline before that change.
+ */
 export function followTopology(client: TopologyClient, timelineBefore: number): void {
   const { topology, replicationPositions } = client;
   const timeline = generationOf(topology);
@@ -67,7 +70,10 @@ export function followTopology(client: TopologyClient, timelineBefore: number): 
   history.forks.delete(claim.generation - MAX_FORKS);
 }
 
-/** Another cluster has taken the place of the known one: no position of that one says anything of this one. */
+/**
+ * Forgets all positions after an upgrade or a restore, because those of the former cluster cannot
+ * be compared with the new cluster's.
+ */
 export function forgetCluster({ replicationPositions, endpoints }: TopologyClient): void {
   const { system, timeline, former } = replicationPositions.history;
   replicationPositions.history = createHistory(
@@ -92,8 +98,8 @@ export function hasNoPosition({ reportsNoPosition, member }: TopologyEndpoint): 
 }
 
 /**
- * The read preference of a session that has no bookmark yet. The same object marks those reads: a
- * caller that wants the primary has another one.
+ * The read preference of a session that has no bookmark yet. Those reads are recognised by this
+ * object's identity: a caller that asks for the primary has a different object.
  */
 export const FROM_PRIMARY: ReadPreference = {
   mode: "primary",
@@ -114,7 +120,8 @@ export function recordPosition(
   if (reported.role === "primary" && isWriter(member)) {
     const now = client.runtime.clock.now();
     endpoint.positionHistory = withPosition(positionHistory, Number(reported.position), now);
-    // Another server's position must not replace it before a probe has compared the two (`rules/history.ts`).
+    // If the address now leads to another server, `reached` keeps the former server's position
+    // until a probe has compared the two for lost writes (`rules/history.ts`).
     if (reported.server === member.said?.report.server) {
       member.load.reached = { server: reported.server, position: Number(reported.position) };
     }
@@ -144,7 +151,8 @@ export function primaryTimeline({ replicationPositions, endpoints }: TopologyCli
 
 /**
  * Whether the server behind this connection is known to have reached the bookmark. One address may
- * lead to several servers. Not for a connection to a pooler, whose next server may be another one.
+ * lead to several servers. Do not use this for a connection to a pooler, which may send the next
+ * statement to another server.
  */
 export function hasReplayed(
   client: TopologyClient,
@@ -175,8 +183,8 @@ export function mayHaveReplayed(
 const LATE_FOR_MS = 100;
 
 /**
- * Records that a replica had not reached a bookmark in time. Every other read would wait as long,
- * in vain.
+ * Records that a replica did not reach a bookmark in time, so that the next reads do not wait for
+ * it in vain as well.
  */
 export function recordMissedBookmark(
   client: TopologyClient,

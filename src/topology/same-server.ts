@@ -28,10 +28,11 @@ export function mustWithhold(
     ? before.since
     : client.runtime.clock.now();
   const { said: lastReport, absence } = leader.member;
-  // The server may have been restarted since the primary's last report. A primary that does not
-  // answer cannot confirm it.
+  // Different server ids do not prove two servers: a restart since the primary's last report also
+  // changes the id. So the primary has to report again, unless it has stopped answering.
   const awaitsPrimary = absence === undefined && (lastReport?.at ?? 0) < since;
-  // In the other cases it is a further address, or the better one (`rules/further-address.ts`).
+  // A second endpoint of the same server is kept in reserve. If it has a role already or is the
+  // better address, or if the primary does not answer, `rules/further-address.ts` decides instead.
   const isSpare = endpoint.member.role === "unknown" && absence === undefined &&
     !isBetterAddress(endpoint.member, leader.member);
   const isWithheld = isSameServer(lastReport?.report, report) ? isSpare : awaitsPrimary;
@@ -39,7 +40,7 @@ export function mustWithhold(
   return isWithheld;
 }
 
-/** The primary that has to answer before it is known whether both are one server. */
+/** The primary that has to report again to show whether it and this endpoint are one server. */
 export function undecidedPrimary(
   client: TopologyClient,
   endpoint: TopologyEndpoint,

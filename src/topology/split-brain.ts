@@ -1,6 +1,6 @@
 /**
- * Split brain: several endpoints report that they are the primary. Remembers what is
- * needed to decide which one is.
+ * Passes the results of probes to the topology, with the WAL positions that decide a split brain,
+ * in which several endpoints report that they are the primary.
  *
  * @module
  */
@@ -68,7 +68,7 @@ export function applyWithheldReports(client: TopologyClient): void {
 function applyNow(client: TopologyClient, endpoint: TopologyEndpoint, report: RoleReport): void {
   const { role, generation, position, system } = report;
   const { member } = endpoint;
-  // A position from an earlier time may be higher than all that follow.
+  // Positions from another role, timeline or cluster may be higher than all that follow.
   if (role === "replica" || generation !== member.generation || system !== member.system) {
     endpoint.positionHistory = [];
   }
@@ -80,7 +80,8 @@ function applyNow(client: TopologyClient, endpoint: TopologyEndpoint, report: Ro
     );
   }
   updateTopology(client, { type: "reported", id: endpoint.id, report });
-  // The primary's address may move on, or back, and only a new connection shows that.
+  // The primary's address now leads to a barred server. It may move again, and only a new
+  // connection would show that.
   if (isBarred(endpoint.member.role) && client.topology.lastPrimary?.id === endpoint.id) {
     endpoint.pool.clear("role changed");
   }

@@ -26,7 +26,7 @@ export interface TopologySettings extends PoolSettings {
   readonly recovery: PrimaryPolicy;
 }
 
-/** An endpoint's last error, in words that errors may contain. */
+/** An endpoint's last error, with a message that is safe to include in other errors. */
 export interface LastError {
   readonly kind: OutcomeKind;
   readonly message: string;
@@ -37,28 +37,34 @@ export interface TopologyClient extends PoolClient {
   readonly settings: TopologySettings;
   readonly endpoints: ReadonlyMap<string, TopologyEndpoint>;
   readonly replicationPositions: ReplicationPositions;
-  /** One for all requests, whose probes would otherwise wait for each other. Absent: no claim was held. */
+  /**
+   * The first round of probes. All requests share it, because their probes would otherwise wait for
+   * each other. `undefined`: no claim was held.
+   */
   firstRound: FirstRound | undefined;
   afterTopologyChange: (() => void) | undefined;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
 export interface TopologyEndpoint extends PoolEndpoint {
-  /** What is believed of it; replaced when the topology changes. */
+  /** The endpoint's entry in the topology; replaced when the topology changes. */
   member: Member;
   readonly health: { readonly state: "alive" | "suspect" | "down" };
-  /** When it last answered a call, and when a probe. */
+  /** When the endpoint last answered a call. `shared.probedAt` is the same for a probe. */
   answeredAt: number;
   readonly shared: { readonly probedAt: number };
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
   withheldClaim: WithheldClaim | undefined;
-  /** By the shared state it may not follow the primary. That counts until it has answered a check. */
+  /**
+   * The shared state suggests that the server does not follow the primary. This counts until the
+   * endpoint has answered a probe.
+   */
   mayBeOutdated: boolean;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
   /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */
   presumption: "askWithCall" | "askFirst" | undefined;
-  /** How far its changes had come, while it is the primary. */
+  /** The server's recent WAL positions, while it is the primary. */
   positionHistory: PositionHistory;
   /**
    * The positions of its servers, by the name that each reports: one address may lead to several.
@@ -90,18 +96,21 @@ export interface TopologyOperation extends ObservabilityOperation {
   readonly preference: ReadPreference;
   /** The position that a read has to see at least. */
   readonly bookmark: Bookmark | undefined;
-  /** Whether the replica it runs on was asked for its position. */
+  /** Whether the replica that runs the call was asked for its position. */
   isPositionChecked: boolean;
 }
 
-/** A claim, and the probes of the process or request that holds it. Only that one may call `wake`. */
+/**
+ * A claim that waits for the end of the first round. `probes` identifies the process or request
+ * that holds the claim, which alone may call `wake`.
+ */
 export interface HeldClaim {
   readonly probes: object;
   readonly apply: () => void;
   readonly wake: () => void;
 }
 
-/** The claims that are held. */
+/** The claims that are held until the other endpoints have answered (`first-round.ts`). */
 export interface FirstRound {
   readonly claims: Map<TopologyEndpoint, HeldClaim>;
   readonly since: number;
@@ -113,7 +122,10 @@ export interface WithheldClaim {
   readonly since: number;
 }
 
-/** What is known of the history of one cluster. Another object takes its place when positions no longer compare. */
+/**
+ * What is known of the history of one cluster. The object is replaced when new positions can no
+ * longer be compared with the old ones.
+ */
 export interface ClusterHistory {
   /** The system identifier of the database; `undefined`: not reported yet. */
   system: string | undefined;
@@ -121,7 +133,7 @@ export interface ClusterHistory {
   primary: ReplicationPosition | undefined;
   /** Positions on its timeline that the primary had passed, and by when; the earliest first. */
   passed: readonly { readonly position: bigint; readonly at: number }[];
-  /** For each timeline, the position up to which it is the one before it. */
+  /** For each timeline, the position at which it forked from the timeline before. */
   readonly forks: Map<number, number>;
   /** The newest timeline that a primary is known to have written. */
   timeline: number;

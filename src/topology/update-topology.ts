@@ -25,7 +25,7 @@ export function updateTopology(
 ): void {
   const before = client.topology;
   client.topology = stepTopology(before, event, at, client.settings.recovery);
-  // The first member changes nobody's role.
+  // Adding the first member changes no role.
   if (client.topology === before || before.members.length === 0) return;
   const lastPrimary = before.lastPrimary ?? recordedPrimary(before);
   const mayHaveLost = lastPrimary !== undefined || before.members.length > 1;
@@ -60,16 +60,16 @@ function setMember(endpoint: TopologyEndpoint, member: Member): void {
   const from = endpoint.member.role;
   const isMoved = from === member.role && hasMoved(endpoint.member, member);
   endpoint.member = member;
-  // Open sessions still lead to the server before.
+  // Open connections still lead to the server that had the address before.
   if (isMoved) endpoint.pool.clear("role changed");
   if (from === member.role) return;
-  // Its lag from before the promotion must not keep reads away from it.
+  // A promoted server's lag as a replica must not keep reads away from it.
   if (member.role !== "replica") member.load.lagMs = undefined;
   // Sessions opened under the old role must not serve the new one (AWS and Npgsql do the same).
   if (from !== "unknown") endpoint.pool.clear("role changed");
 }
 
-/** What a client that has met no primary knows of the last one from its store. */
+/** The last primary according to the store, for a client that has had no primary's report. */
 function recordedPrimary({ decision }: Topology): LastPrimary | undefined {
   if (decision?.system === undefined) return undefined;
   const { id, system, generation, at } = decision;

@@ -1,10 +1,15 @@
 /**
- * Which of two running primaries takes the writes. The newer server is the promoted one.
+ * Decides which of two running primaries takes the writes. The *newer* server is the promoted one,
+ * and the *fork* is the point at which its timeline left that of the *older* server. A higher
+ * timeline alone does not decide, because a restored backup has one too.
  *
- * 1. An operator or holdfast's own failover decides. So does read-only mode that was set for a cutover.
- * 2. A server that was promoted while the primary was down or silent stays the primary: the old one is barred (`decision.ts`).
- * 3. A promoted server beside which the primary was seen to go on is a copy, and is barred.
- * 4. Where nobody saw it, the servers' reports decide, or leave it open.
+ * 1. The choice of an operator or of holdfast's own failover holds. Putting one server into
+ *    read-only mode for a cutover counts as such a choice.
+ * 2. A server that was promoted while the primary was down or silent stays the primary, and the old
+ *    primary is barred (`decision.ts`).
+ * 3. If this client saw the primary keep running during the promotion, the promoted server is only
+ *    a *copy*, and is barred.
+ * 4. If no client saw the promotion, the servers' reports decide. They may leave the choice open.
  *
  * @module
  */
@@ -25,15 +30,24 @@ import {
 } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
 
-/** Both answer. `older` has the older timeline, or else is listed first; of two clusters it is the one in use. */
+/**
+ * Two servers that both answer as primaries. `older` has the lower timeline, or is listed first if
+ * the timelines are equal. If they belong to different clusters, `older` is the one in use.
+ */
 export interface Rivals extends Contest {
   readonly older: Member;
   readonly policy?: PrimaryPolicy;
 }
 
-/** The WAL of a promotion: its own record, a checkpoint of 120 bytes, and lists of running transactions of 56 each. */
+/**
+ * The WAL that a promotion writes by itself: its own record, a checkpoint of 120 bytes, and lists
+ * of running transactions of 56 bytes each.
+ */
 const PROMOTION_BYTES = 512;
-/** That of a thawed server: a checkpoint too, and the ten small writes that a pool had under way (our choice). */
+/**
+ * The WAL that a frozen server writes when it resumes: a checkpoint, and the ten small writes that
+ * a pool had under way (our choice).
+ */
 const AFTER_FREEZE_BYTES = 3_072;
 
 /** The server that takes the writes; `undefined`: the facts do not decide. */
@@ -58,28 +72,34 @@ function chosenByObservation(rivals: Rivals): Member | undefined {
   const reported = chosenByReports(rivals);
   const olderWasSeen = wasSeenThroughout(older, newer);
   const isCopy = hasLost(newer) ? !hasLost(older) : olderWasSeen && !isFenced(older, newer);
-  // It had more transactions as a replica, so it is a restored backup.
+  // A server that had more transactions as a replica than it has now was restored from a backup.
   const isRestoredBackup = newer.claim?.hadMore === true && newer.role !== "primary";
   if (isCopy || isRestoredBackup) {
     return reported === newer ? chosenIfReportsFavourCopy(rivals) : older;
   }
   if (olderWasSeen) return reported ?? (isRestored(newer) ? older : newer);
-  // Without start times no later report could decide.
+  // If the older server reports no start time, no later report could end a dispute, so that server
+  // keeps the role.
   return reported ?? (reportOf(older).startedAt === undefined ? older : undefined);
 }
 
-/** The reports speak for a copy. Without a store, new clients go by them, so this one must not write elsewhere. */
+/**
+ * This client knows the newer server as a copy, but the servers' reports favour it. Unless a store
+ * has recorded the decision, new clients go by those reports. This client must not write to another
+ * server than they do, so it may leave the choice open.
+ */
 function chosenIfReportsFavourCopy(rivals: Rivals): Member | undefined {
   const { older, newer, policy, decision } = rivals;
   const hasReplicas = followersLead(rivals) > 0;
-  // A failover by another process shows only in the replicas, and a primary whose commits wait for them does not go on.
+  // A failover by another process shows only in the replicas, which now follow the newer server. An
+  // older server whose commits wait for those replicas still answers, but makes no progress.
   const hasStalled = newer.claim?.wasReplica === true && missingTransactions(rivals) === 0;
   if (hasReplicas && (policy?.failover === "automatic" || hasStalled)) return newer;
   const hasRestarted = (older.trend?.restartedAt ?? -Infinity) > (newer.claim?.since ?? 0);
   return decision?.number === undefined && (hasReplicas || hasRestarted) ? undefined : older;
 }
 
-/** Whether the older one answered this client from before the promotion until after it. */
+/** Whether the older server answered this client from before the promotion until after it. */
 function wasSeenThroughout(older: Member, newer: Member): boolean {
   const { since = 0, replicaAt = -Infinity } = newer.claim ?? {};
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
@@ -91,8 +111,9 @@ function wasSeenThroughout(older: Member, newer: Member): boolean {
 }
 
 /**
- * Housekeeping uses transaction ids and WAL too, and no server tells how many of the older one's are the application's. So
- * the older one wins only against a server that has taken no write.
+ * Chooses by the servers' reports alone. Maintenance uses transaction ids and WAL too, and no
+ * server reports how many of them were the application's. So more transactions make the server of
+ * the older timeline win only against a server that is not known to have taken a write.
  */
 function chosenByReports(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
@@ -158,7 +179,10 @@ function hasRunSinceFork({ older, newer }: Rivals): boolean {
   return (reportOf(older).startedAt ?? NaN) < earliestFork(newer);
 }
 
-/** Whether the older one stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint. */
+/**
+ * Whether the older server, which has been restarted, stopped only after the fork. After a crash,
+ * the end of its recovery shows where it stopped. After a shutdown, its last checkpoint does.
+ */
 function hasOutlivedFork({ older, newer }: Rivals): boolean {
   const { checkpointPosition = 0, replayedPosition } = reportOf(older);
   const { forkedAt = 0 } = reportOf(newer);
@@ -166,7 +190,10 @@ function hasOutlivedFork({ older, newer }: Rivals): boolean {
   return replayedPosition - forkedAt > IDLE_BYTES;
 }
 
-/** A command holds for the two servers that it names, unless it is older than the fork or the chosen server's start. */
+/**
+ * The server that a failover command chose. A command holds only for the two servers that it names,
+ * and not if it was given before the fork or before the chosen server's start.
+ */
 function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefined {
   if (assignment === undefined) return undefined;
   const [from, to] = older.endpoint.id === assignment.to ? [newer, older] : [older, newer];
@@ -179,7 +206,10 @@ function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefi
   return isNamed && isValid ? to : undefined;
 }
 
-/** Whether `from` was put into read-only mode so that `to` takes over. A full disk must not move the writes to a copy. */
+/**
+ * Whether `from` was put into read-only mode so that `to` takes over. The mode alone does not show
+ * that: a full disk can cause it too, and must not move the writes to a copy.
+ */
 function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): boolean {
   if (!isFenced(from, to)) return false;
   const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
@@ -189,36 +219,44 @@ function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): bool
   }
   const lead = transactionsLead(from, to);
   if (lead === 0) return true;
-  // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
+  // A promoted replica continues its primary's transaction ids, so the two counts should be equal.
+  // A copy that was filled in another way has transaction ids of its own.
   const isPromoted = forkedAt !== undefined || hasWritten === false ||
     to.claim?.wasReplica === true;
   return isLastinglyReadOnly(from) && !isPromoted &&
     (lead < 0 || (mayCutOver(policy) && replicas.length === 0));
 }
 
-/** Whether its read-only mode is more than a moment, or the URL asks for a writable host. */
+/**
+ * Whether the server has been in read-only mode for at least `BRIEF_MS`. If the URL asks for a
+ * writable host, any duration counts.
+ */
 function isLastinglyReadOnly({ said: lastReport, trend, endpoint }: Member): boolean {
   return (lastReport?.at ?? 0) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
     endpoint.host?.needsWrites === true;
 }
 
-/** Whether it may have taken a write. */
+/** Whether the server may have taken a write since its promotion. */
 function mayHaveWritten(member: Member): boolean {
   const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(member);
   return hasWritten ?? position - forkedAt > PROMOTION_BYTES;
 }
 
-/** PostgreSQL does not tell when it was promoted: after its start, and after the last commit that it replayed. */
+/**
+ * The earliest time at which the server can have been promoted. PostgreSQL does not report that
+ * time, but it is after the server's start and after the last commit that the server replayed.
+ */
 function earliestFork(member: Member): number {
   const { startedAt = NaN, replicatedAt = -Infinity } = reportOf(member);
   return Math.max(startedAt, replicatedAt);
 }
 
+/** Whether `one` is in read-only mode while `other` takes writes. */
 function isFenced(one: Member, other: Member): boolean {
   return isInReadOnlyMode(reportOf(one)) && !isInReadOnlyMode(reportOf(other));
 }
 
-/** Whether it has left recovery without having followed a primary, as a backup does. */
+/** Whether the server left recovery without having streamed WAL, as a restored backup does. */
 function isRestored(member: Member): boolean {
   return reportOf(member).forkedAt !== undefined && reportOf(member).hasStreamed !== true;
 }

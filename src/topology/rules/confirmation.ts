@@ -1,7 +1,11 @@
 /**
- * A declared, listed, remembered or stored role is a hint with an age: a write needs a primary whose rivals were asked
- * within `CONFIRMED_MS`, by this client or by another one that told the store. Pure; `call/selection/confirm-primary.ts` asks, and
- * `choose-primary.ts` decides if a rival claims the role.
+ * Decides when the primary is certain enough for a write. An old primary does not know that it has
+ * been replaced, so a role from the options, an earlier probe or the store is only a hint. A write
+ * needs a primary whose *rivals*, the servers that may have been promoted in its place, were asked
+ * for their roles within `CONFIRMED_MS`: by this client, or by another one that told the store.
+ *
+ * `call/selection/confirm-primary.ts` asks the rivals, and `choose-primary.ts` decides if one of
+ * them reports that it is a primary.
  *
  * @module
  */
@@ -12,25 +16,28 @@ import { undecidedBy } from "./primary-claims.ts";
 import { BRIEF_MS, CONFIRMED_MS, IDLE_BYTES } from "./primary-contest.ts";
 import { SILENCE_MS } from "./silence-limits.ts";
 
-/** A write renews a confirmation of this age, and does not wait for that. */
+/** A write that finds a confirmation of this age renews it in the background. */
 export const RENEW_MS: number = CONFIRMED_MS / 2;
 
 export type ProbeStage = keyof typeof SILENCE_MS.write;
 
 /** When an endpoint was asked for its role. Plain data, which requests share. */
 export interface RoleCheck {
-  /** When the last question was put that it has answered, or has left unanswered for long enough. */
+  /** When the last probe began that the endpoint answered, or left unanswered for long enough. */
   checkedAt: number;
-  /** The stage of its latest probe, and since when. */
+  /** The stage of the endpoint's latest probe, and when that stage began. */
   stage: ProbeStage;
   stageAt: number;
-  /** When another client last found it a replica, or down. */
+  /** When another client last found the endpoint to be a replica, or down. */
   storedAt?: number;
-  /** The timeline on which another client found it the primary, unless it has answered this one since. */
+  /**
+   * The timeline on which another client found the endpoint to be the primary. It is cleared when
+   * the endpoint answers this client.
+   */
   storedTimeline?: number | undefined;
   /** Of a primary: since when a newer timeline is known whose primary does not answer. */
   doubtedSince?: number | undefined;
-  /** A write needs its report: a login is to ask for it. */
+  /** A write needs the endpoint's role report, so the next login asks for it. */
   isWanted?: boolean;
 }
 
@@ -41,7 +48,10 @@ export interface Contender {
   readonly connector: { readonly scalesToZero?: boolean; readonly hasFixedRole?: boolean };
 }
 
-/** The endpoints that may have been promoted in this one's place. A database that sleeps is not woken for that. */
+/**
+ * The endpoints that may have been promoted in the primary's place. A database that scales to zero
+ * is left out, because a probe would wake it.
+ */
 export function rivalsOf<E extends Contender>(primary: E, all: Iterable<E>): E[] {
   return [...all].filter(({ member, connector }) =>
     member !== primary.member && member.endpoint.access !== "readOnly" && !member.draining &&
@@ -56,15 +66,20 @@ export function confirmedAt({ member }: Contender, rivals: readonly Contender[])
 }
 
 /**
- * Whether at least `count` replicas stream from the primary. An ordinary role cannot see which ones, and a standby that is
- * not listed returns to an old primary. So one that has crashed and has taken no writes since is not believed.
+ * Whether at least `count` replicas stream from the primary. A database role without monitoring
+ * privileges cannot see which standbys those are, and a standby that the client does not list
+ * reconnects to an old primary. So the count is not trusted if the primary has been through crash
+ * recovery and has taken no writes since.
  */
 export function isFollowedBy(count: number, report: RoleReport): boolean {
   const { followers = 0, position = 0, replayedPosition = -Infinity, forkedAt } = report;
   return followers >= count && (forkedAt !== undefined || position - replayedPosition > IDLE_BYTES);
 }
 
-/** As `answerBy`, for an answer that has not been needed since `neededUntil`. */
+/**
+ * Like `answerBy`, for an answer that the write has not needed since `neededUntil`. The write waits
+ * only as long as a server in the same region takes.
+ */
 export function nearbyAnswerBy(check: RoleCheck, since: number, neededUntil: number): number {
   if (check.stage === "answered") return answerBy(check, since);
   return (check.stage === "answering" || check.stage === "loggingIn" ? neededUntil : since) +
@@ -97,19 +112,25 @@ export function isOutranked({ member }: Contender, rivals: readonly Contender[])
   return member.appointed !== true && missingTimeline(rivals) > (member.generation ?? Infinity);
 }
 
-/** Until when writes wait for that rival. Then the only living primary is followed, as in `sole-primary.ts`. */
+/**
+ * Until when writes wait for the silent primary of a newer timeline. After that the only primary
+ * that answers gets them, as in `sole-primary.ts`.
+ */
 export function doubtedUntil({ doubtedSince = -Infinity }: RoleCheck): number {
   return doubtedSince + BRIEF_MS;
 }
 
-/** Whether the last question to the endpoint brought no report. */
+/** Whether the endpoint's last probe brought no report. */
 export function isUnheard(
   { member: { said: lastReport, absence }, roleCheck }: Contender,
 ): boolean {
   return lastReport === undefined || absence !== undefined || lastReport.at < roleCheck.checkedAt;
 }
 
-/** The newest timeline that the store or a replica tells of, and whose primary this client has not met; 0: none. */
+/**
+ * The newest timeline that the store or a replica reports, if this client has no report from that
+ * timeline's primary. Otherwise 0.
+ */
 function missingTimeline(rivals: readonly Contender[]): number {
   if (!rivals.some(isUnheard)) return 0;
   const newest = Math.max(...rivals.map((one) => {
@@ -121,15 +142,16 @@ function missingTimeline(rivals: readonly Contender[]): number {
 }
 
 /**
- * Until when a probe's answer is waited for, by one who has needed it `since` then. `latest` applies to a server that has
- * given no sign of life.
+ * The deadline for a probe's answer, for a caller that began to wait at `since`. If the server has
+ * not replied to the login or the probe, the deadline is at most `latest`.
  */
 export function answerBy(
   { stage, stageAt }: RoleCheck,
   since: number,
   latest: number = Infinity,
 ): number {
-  // An older probe was cut off with its request, or frozen with its process.
+  // A stage that began long before the wait is not the server's fault: the probe was cut off with
+  // its request, or frozen with its process.
   const until = (stageAt > since - CONFIRMED_MS ? stageAt : since) + SILENCE_MS.write[stage];
   return stage === "answering" || stage === "answered" ? until : Math.min(until, latest);
 }

@@ -1,5 +1,6 @@
 /**
- * Decides between running primaries, and keeps the result: who the primary is, and who is barred. A pure part of `topology.ts`.
+ * Decides between running primaries, and keeps the result: which server is the primary, and which
+ * servers are barred from that role. A pure part of `topology.ts`.
  *
  * @module
  */
@@ -26,7 +27,10 @@ import {
 import { startEpoch, undecidedBy } from "./primary-claims.ts";
 import { CONFIRMED_MS, contestOf, type PrimaryPolicy } from "./primary-contest.ts";
 
-/** Gives the role to the server that wins against every other. Without one the roles stay, and are disputed. */
+/**
+ * Makes the server that wins against every other one the primary. If no server does, the roles do
+ * not change, and the topology is marked as `disputed`.
+ */
 export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: number): Topology {
   const all = runningPrimaries(topology);
   if (all.length < 2) return topology.disputed ? { ...topology, disputed: undefined } : topology;
@@ -38,7 +42,8 @@ export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: nu
   const winner = all.find((m) =>
     pairs.every((pair) => (pair.older !== m && pair.newer !== m) || choosePrimary(pair) === m)
   );
-  // A rival's old report is no reason to go there: the next write asks it again.
+  // The role does not move to a rival on the strength of an old report. The next write probes that
+  // rival again.
   const isDecided = winner?.role === "primary" || now - (winner?.said?.at ?? NaN) <= CONFIRMED_MS;
   if (!winner || !isDecided) return { ...topology, disputed: all.map((m) => m.endpoint.id) };
   const { generation = 0 } = winner;
@@ -52,7 +57,10 @@ export function decideRunning(topology: Topology, policy: PrimaryPolicy, now: nu
   return startEpoch(decided, { ...winner, role: "primary" });
 }
 
-/** Notes a new primary once it has reported, and bars the last one if that does not answer. */
+/**
+ * Records a new primary once it has reported that role, and bars the former primary if that server
+ * does not answer.
+ */
 export function withDecision(topology: Topology, now: number): Topology {
   const { decision: last, lastPrimary: { id = "", report } = {} } = topology;
   const primary = findMember(topology, id);

@@ -1,9 +1,10 @@
 /**
- * Endpoints that reach a primary without being the primary's endpoint: a `readOnly` one, a load
- * balancer for the replicas, a second address. A pure part of `topology.ts`.
+ * A *further address* is an endpoint that reaches a primary without being the endpoint for writes:
+ * a `readOnly` endpoint, a load balancer for the replicas, or a second address of the same server.
+ * A pure part of `topology.ts`.
  *
- * The next connection of such an address may lead to a replica. So it keeps the role `replica`,
- * serves the reads that a replica may serve, and has no say in who the primary is.
+ * The next connection to such an address may lead to a replica. So the endpoint keeps the role
+ * `replica`, serves the reads that a replica may serve, and is ignored when the primary is chosen.
  *
  * @module
  */
@@ -26,12 +27,13 @@ export function isFurtherAddress(topology: Topology, member: Member, report: Rol
   );
   if (primaryAtOtherAddress !== undefined) return !isBetterAddress(member, primaryAtOtherAddress);
   if (!isBalanced || declared === "primary") return false;
-  // A writer's address may lead to a replica and back while it moves.
+  // While a writer's address moves to a new primary, it may lead to a replica and back. It then
+  // looks like a load balancer, but must still get the writes.
   return declared === "replica" ||
     (topology.lastPrimary?.id !== id && writers.some((m) => rankOf(m) === LEADS_TO.writer));
 }
 
-/** Whether reads that need the primary have no other way there than a `readOnly` endpoint. */
+/** Whether a `readOnly` endpoint is the only way for reads to reach the primary. */
 function readsForPrimary(
   topology: Topology,
   writers: readonly Member[],
@@ -44,15 +46,16 @@ function readsForPrimary(
 }
 
 /**
- * Whether, of two addresses of the primary, the newcomer is the one for writes. One that was
- * `outdated` has just moved from the old primary to the new one, and will move again.
+ * Whether, of two addresses of the primary, `newcomer` is the better one for writes. An `outdated`
+ * address wins a tie: it has just moved from the old primary to the new one, so it will follow the
+ * next failover too.
  */
 export function isBetterAddress(newcomer: Member, present: Member): boolean {
   const lead = rankOf(newcomer) - rankOf(present);
   return lead > 0 || (lead === 0 && newcomer.role === "outdated");
 }
 
-/** What an address has led to, the weakest claim first. */
+/** The kinds of address, from the least to the most suitable for writes. */
 const LEADS_TO = { balancer: 0, replica: 1, writer: 2 } as const;
 
 function rankOf({ endpoint: { role }, trend }: Member): number {
@@ -60,7 +63,10 @@ function rankOf({ endpoint: { role }, trend }: Member): number {
   return role === "replica" ? LEADS_TO.replica : LEADS_TO.writer;
 }
 
-/** The member after its report. It gets no reads from an old primary or a restored backup. */
+/**
+ * The member of a further address after its report. It becomes `outdated`, and gets no reads, if it
+ * leads to an old primary or a restored backup.
+ */
 export function asFurtherAddress(topology: Topology, updated: Member, report: RoleReport): Member {
   const { generation } = report;
   const epoch = generationOf(topology);

@@ -1,6 +1,6 @@
 /**
- * The history of the database as this process knows it: the last primary, and what follows when
- * the next one does not continue it. A pure part of `topology.ts`.
+ * Remembers the last primary, and finds out which writes may be lost when the next primary does not
+ * continue its WAL. A pure part of `topology.ts`.
  *
  * @module
  */
@@ -20,7 +20,10 @@ import { makePrimary } from "./primary-claims.ts";
 import { BRIEF_MS, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
 
-/** A write that began this long after the last replicated commit was not merely open (our choice). */
+/**
+ * A write counts as lost if it began this long after the last replicated commit. An earlier one may
+ * merely have been in progress at that commit (our choice).
+ */
 const LOST_AFTER_MS = 500;
 
 const LOSS_WARNING = "Writes that it acknowledged may be gone";
@@ -64,7 +67,7 @@ export function adoptHistory(topology: Topology, primary: Member): Topology {
       return { ...m, role: isRival ? "outdated" : "replica", bar: undefined };
     }
     if (m.role !== "replica") return m;
-    // It has rows that the primary lacks, and cannot follow it.
+    // A replica with transactions that the new primary lacks cannot follow that primary.
     const hasMore = lastReport?.receiving === false &&
       (lastReport.transactions ?? 0) > transactions;
     const isAhead = hasMore || (m.timeline ?? 0) > epoch;
@@ -106,7 +109,8 @@ export function historyChange(
   const writtenTo = losers.find((m) => (m.load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(reportOf(m)));
   const from = writtenTo?.endpoint.id;
   const endpoint = after.lastPrimary?.id;
-  // A server that only answered sooner than the primary, and got no write, was no primary of this process.
+  // No loss is reported for a server that merely answered before the true primary did: this process
+  // sent it no write.
   const wasEarly = after.firstRoundUntil === Infinity ||
     (writtenTo === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
   const change = wasEarly ? undefined : changeOfPrimary(before, after);
@@ -117,7 +121,10 @@ export function historyChange(
   return { type: "history", endpoint, from, change: "lostWrites", because };
 }
 
-/** The servers that this process has just met together with the primary, and that have lost against it. */
+/**
+ * The servers that this process first saw as primaries at about the same time as the present
+ * primary, within the last `BRIEF_MS`, and that lost against it.
+ */
 function recentLosers(topology: Topology, now: number): readonly Member[] {
   const primary = findMember(topology, topology.lastPrimary?.id ?? "");
   if (primary?.role !== "primary") return [];
@@ -129,7 +136,7 @@ function recentLosers(topology: Topology, now: number): readonly Member[] {
   );
 }
 
-/** What the new primary lacks of the former one. */
+/** The event for a new primary that may lack writes of the former primary. */
 function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord | undefined {
   const former = before.lastPrimary;
   const next = after.lastPrimary;
@@ -222,7 +229,7 @@ function isPromotion(old: RoleReport, next: RoleReport): boolean {
   return (next.generation ?? 0) > (old.generation ?? 0);
 }
 
-/** The last position that the server of this report told a session; 0: none. */
+/** The last WAL position that a session read from this report's server; 0: none. */
 function lastSessionPosition({ server }: RoleReport, member: Member | undefined): number {
   const reached = member?.load.reached;
   return reached !== undefined && reached.server === server ? reached.position : 0;

@@ -242,7 +242,7 @@ function isPresumed({ presumption, said: lastReport }: Member, epoch: number): b
     (presumption.epoch ?? epoch) === epoch;
 }
 
-/** Whether the next reports have to show whom a replica follows. */
+/** Whether a replica is only presumed to follow the primary, and further reports must prove it. */
 export function isInDoubt(topology: Topology, member: Member): boolean {
   return member.role !== "foreign" && !member.claim && member.presumption !== undefined &&
     (member.timeline ?? Infinity) < generationOf(topology);

@@ -30,7 +30,10 @@ export function writersOf({ members }: Topology): readonly Member[] {
   return writers.length > 0 ? writers : staying;
 }
 
-/** The primary and the other servers of its cluster that answer as primaries; none while it does not answer itself. */
+/**
+ * The primary, and the other servers of its cluster that answer as primaries. Empty while the
+ * primary itself does not answer.
+ */
 export function runningPrimaries({ members }: Topology): readonly Member[] {
   const all = members.filter(({ role, claim, absence, draining, endpoint }) =>
     (role === "primary" || role === "outdated") && claim !== undefined && absence === undefined &&
@@ -45,7 +48,7 @@ export function runningPrimaries({ members }: Topology): readonly Member[] {
     );
 }
 
-/** Whether it has been decided against as the primary. */
+/** Whether the server is barred because another server was chosen over it as the primary. */
 export function hasLost({ bar }: Member): boolean {
   return bar?.reason === "replaced" || bar?.reason === "copy";
 }
@@ -58,6 +61,10 @@ export function validBar(bar: Member["bar"], report: RoleReport): Member["bar"] 
   return isSame || bar.reason === "foreign" ? bar : undefined;
 }
 
+/**
+ * The endpoint's last report (`Member.said`). Before the first one, this is a replica's report
+ * without any facts, so its `role` does not prove that the server is a replica.
+ */
 export function reportOf({ said: lastReport }: Member): RoleReport {
   return lastReport?.report ?? { role: "replica" };
 }

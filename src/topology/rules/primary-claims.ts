@@ -1,6 +1,6 @@
 /**
- * Decides which of several claimants is the primary, and what follows for the others: a part of
- * `topology.ts`.
+ * Decides which of the servers that report the primary's role (the *claimants*) gets that role, and
+ * what becomes of the others. A pure part of `topology.ts`.
  *
  * @module
  */
@@ -44,7 +44,7 @@ export function startEpoch(topology: Topology, primary: Member): Topology {
   );
 }
 
-/** The limit on decisions for one member: each settles one, and may reopen another. */
+/** Bounds the loop of `decideClaims`: each decision settles one claim, and may reopen another. */
 const MAX_DECISIONS_PER_MEMBER = 3;
 
 /** Decides which claimant is the primary, as far as that is known. */
@@ -58,7 +58,7 @@ export function decideClaims(topology: Topology, now: number): Topology {
   return settled;
 }
 
-/** Applies the first decision that changes something; the same topology: there is none. */
+/** Applies the first decision that changes something. Without one, returns the same topology. */
 function decideFirst(topology: Topology, now: number): Topology {
   for (const member of topology.members) {
     const leader = presentPrimary(topology, member);
@@ -82,7 +82,10 @@ function decideFirst(topology: Topology, now: number): Topology {
   return topology;
 }
 
-/** Whether a new claim gets the role. If not, and the primary stays silent, `sole-primary.ts` decides for how long. */
+/**
+ * Whether a new claimant becomes the primary now. If it is refused and the primary stays silent,
+ * `sole-primary.ts` decides when it gets the role after all.
+ */
 function isAccepted(contest: Contest, isOlderReached: boolean): boolean {
   const { newer, older } = contest;
   if (newer.generation === older?.generation) return false;
@@ -181,7 +184,7 @@ export function makePrimary(
   return startsEpoch ? { ...next, epoch: epoch + 1 } : next;
 }
 
-/** Whether the primary has changed. The first one, if it was declared so, is no change. */
+/** Whether the primary has changed. A declared primary that confirms its role is no change. */
 function hasPrimaryChanged(
   { members: before }: Topology,
   after: readonly Member[],

@@ -1,6 +1,7 @@
 /**
- * The evidence about a server that claims the primary's role: who has to answer first, whom the replicas follow, and
- * whether it lacks transactions. `choose-primary.ts` weighs it while the primary answers, `primary-claims.ts` otherwise.
+ * The evidence about a server that claims to be the primary: which endpoints have to answer first,
+ * which server the replicas follow, and whether the claimant lacks transactions. While the present
+ * primary answers, `choose-primary.ts` weighs this evidence. Otherwise `primary-claims.ts` does.
  *
  * @module
  */
@@ -8,7 +9,7 @@
 import type { Member, Topology } from "../../model/topology.ts";
 import { reportOf, transactionsOf } from "./members.ts";
 
-/** Two servers that claim to be the primary. */
+/** A claimant (`newer`), the server that it would replace (`older`), and the replicas. */
 export interface Contest extends Pick<Topology, "assignment" | "decision" | "firstRoundUntil"> {
   readonly newer: Member;
   /** `undefined`: no other endpoint is believed to be the primary, but replicas may know one. */
@@ -22,7 +23,10 @@ export interface PrimaryPolicy {
   readonly onHistoryChange: "follow" | "refuse";
 }
 
-/** Whether lasting read-only mode may move the writes to a server that lacks some. */
+/**
+ * Whether a primary's lasting read-only mode may move the writes to a server that lacks some of its
+ * transactions.
+ */
 export function mayCutOver(policy: PrimaryPolicy | undefined): boolean {
   return policy?.onHistoryChange === "follow" && policy.failover === "manual";
 }
@@ -32,23 +36,23 @@ export const CONFIRMED_MS = 5_000;
 /** A restart, a switchover or a moment of read-only mode is usually over within this time (our choice). */
 export const BRIEF_MS = 10_000;
 /**
- * An idle primary still writes: checkpoints, pages that were only read (Patroni's
- * `maximum_lag_on_failover`).
+ * So much WAL is no sign of an application's writes. An idle primary still writes WAL, for
+ * checkpoints and for pages that were only read. The value is Patroni's `maximum_lag_on_failover`.
  */
 export const IDLE_BYTES = 1_048_576;
 /**
- * At the end of a page, the next record starts behind the next page's header. No replica gets there
- * before that is written.
+ * The size of a WAL page's header. At the end of a page, the primary's position lies behind the
+ * next page's header, and no replica reaches that position until the next record is written.
  */
 export const HEADER_BYTES = 40;
 /**
- * What asynchronous replicas may lack when their primary dies (our choice): a healthy one's lag is
- * milliseconds.
+ * Asynchronous replicas may lack the commits of this last span of time when their primary dies (our
+ * choice). A healthy replica lags by milliseconds.
  */
 export const UNDERWAY_MS = 1_000;
 /**
- * An endpoint that did not answer this recently is not asked again: a frozen server takes as long
- * not to answer.
+ * A probe's result counts as current for this long. An endpoint that failed a probe so recently is
+ * not asked again, because each probe of a frozen server takes about as long to time out.
  */
 export const RECENT_MS = 1_000;
 
@@ -61,15 +65,19 @@ export function contestOf(topology: Topology, newer: Member, older?: Member): Co
   return { ...topology, newer, older, replicas };
 }
 
-/** The endpoints that have to answer first: their earlier reports are what is in question. */
+/**
+ * The endpoints that have to answer again before the claim is decided. Their last reports may be
+ * from before the promotion.
+ */
 export function unanswered(contest: Contest): readonly Member[] {
   const { newer, older, replicas, firstRoundUntil = -Infinity } = contest;
   if (newer.claim === undefined || !hasEvidence(newer)) return [];
-  // No report is older than a claim of the first round.
+  // All reports of the first round of probes count as simultaneous (`../first-round.ts`).
   const since = newer.claim.since <= firstRoundUntil ? -Infinity : newer.claim.since;
   const changedAt = Math.max(since, older?.absence?.since ?? since);
   const missedAt = older?.absence?.at ?? since;
-  // Without a rival, a replica that may not tell its timeline cannot outweigh a follower.
+  // If no other primary has reported and a standby streams from the claimant, a replica that is not
+  // allowed to report its timeline cannot change the result.
   const isFollowed = older?.said === undefined && (reportOf(newer).followers ?? 0) > 0;
   const voters = replicas.filter(({ said: lastReport }) =>
     !isFollowed || lastReport?.report.timeline !== undefined
@@ -84,13 +92,13 @@ export function unanswered(contest: Contest): readonly Member[] {
   ];
 }
 
-/** How many transactions the newer one is known to lack; 0: none, or it is not known. */
+/** How many transactions the newer server is known to lack; 0: none, or it is not known. */
 export function missingTransactions({ newer, older, replicas }: Contest): number {
   const others = replicas.filter((one) => isOnOlderTimeline(one, newer, older));
   return missingComparedWith(newer, older === undefined ? others : [older, ...others]);
 }
 
-/** Whether its report contains anything that could speak for or against it. */
+/** Whether the server reports its standbys or its transactions, by which a claim is judged. */
 export function hasEvidence({ said: lastReport }: Member): boolean {
   return lastReport?.report.followers !== undefined ||
     lastReport?.report.transactions !== undefined;
@@ -100,12 +108,13 @@ function isOutOfDate({ absence, said: lastReport }: Member, at: number): boolean
   return absence === undefined && lastReport !== undefined && lastReport.at < at;
 }
 
-/** Positive: more replicas follow the newer one. */
+/** How many more replicas follow the newer server than the older one; negative if fewer do. */
 export function followersLead({ newer, older, replicas }: Contest): number {
   const isSameTimeline = newer.generation === older?.generation;
-  // Of one generation, a replica's report does not show which of the two it follows.
+  // If both servers have the same timeline, a replica's report does not show which one it follows.
   const present = isSameTimeline ? [] : replicas.filter(({ absence }) => absence === undefined);
-  // There may be another server of its generation that has not reported yet.
+  // If the newer server has no standbys, the replicas on its timeline may follow a third server
+  // that has the same timeline and has not reported yet.
   const followingNewer = reportOf(newer).followers === 0
     ? 0
     : present.filter(({ said: lastReport }) =>
@@ -117,14 +126,16 @@ export function followersLead({ newer, older, replicas }: Contest): number {
     ).length;
   if (followingNewer + followingOlder > 0) return followingNewer - followingOlder;
   const others = older?.absence === undefined ? older?.said?.report.followers ?? 0 : 0;
-  // A server also counts archivers, backups and standbys that are not listed.
+  // A server's own count includes WAL archivers, base backups and standbys that the client does not
+  // list, so it is capped at the number of listed replicas that receive WAL.
   const listed = replicas.filter((m) => !m.absence && reportOf(m).receiving === true).length;
   return Math.min(reportOf(newer).followers ?? 0, listed) - Math.min(others, listed);
 }
 
 /**
- * Whether the newer one lacks a transaction that the rest is known to have. If the older one was gone before the newer one
- * appeared, the last second does not count: asynchronous replication loses that much.
+ * Whether the newer server lacks a transaction that another server is known to have. If the older
+ * server was gone before the claim appeared, its last second does not count, because asynchronous
+ * replication loses that much.
  */
 export function lacksAny(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
@@ -132,7 +143,8 @@ export function lacksAny(contest: Contest): boolean {
   const wasGone = older?.said === undefined ||
     (older.absence !== undefined && older.said.at <= since);
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
-  // Whether a replica has a transaction that the newer primary lacked when it was promoted, apart from the last ones.
+  // Whether a replica has a transaction that the newer server lacked when it was promoted, apart
+  // from those of the last `underwayMs`.
   const hasMore = (replica: Member): boolean => {
     const at = reportOf(replica).replicatedAt;
     return at !== undefined && replicatedAt !== undefined
@@ -166,7 +178,7 @@ function mayFollowOlder(replica: Member, newer: Member, older: Member | undefine
   return receiving === true && (timeline === undefined || isOnOlderTimeline(replica, newer, older));
 }
 
-/** Whether a replica has the older one's changes, and not those of an earlier primary. */
+/** Whether a replica has the older server's WAL, and not that of an earlier primary. */
 function isOnOlderTimeline(
   { role, said: lastReport }: Member,
   { generation = 0 }: Member,

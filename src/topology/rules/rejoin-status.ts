@@ -28,7 +28,10 @@ export interface RejoinStatus {
   readonly state: ReturnState;
   readonly because: string;
   readonly since: number;
-  /** The subject of the report; while it is the same, the numbers of the first report stay. */
+  /**
+   * The facts that the status is about. While they are the same, the status is not reported again,
+   * even if figures in `because` have changed.
+   */
   readonly about?: string;
 }
 
@@ -40,8 +43,8 @@ export interface ReportContext {
 }
 
 /**
- * The endpoint's new status. The same reference: nothing changed; `undefined`: there is none, and
- * there was none.
+ * The endpoint's new status. Returns `before` itself if nothing has changed, and so `undefined` for
+ * an endpoint that was never barred.
  */
 export function nextRejoinStatus(
   before: RejoinStatus | undefined,
@@ -86,7 +89,8 @@ function statusOf(
     return { state: "stillPrimary", because: stillPrimary(topology, member), about };
   }
   const { receiving, receivedPosition } = report;
-  // For an ordinary role it is the control file's, until positions show a newer one (`lineage.ts`).
+  // A database role without `pg_read_all_stats` sees only the control file's timeline. That one
+  // counts until WAL positions prove a newer one (`lineage.ts`).
   const timeline = report.timeline ??
     (receivedPosition === undefined ? undefined : member.timeline);
   if (timeline === undefined) {
@@ -116,7 +120,10 @@ function statusOf(
   };
 }
 
-/** Whether the positions, as far as they are told, show more than a replica that is late. */
+/**
+ * Whether the replica's WAL positions show that it has diverged, and is not merely lagging. A
+ * replica that reports no position counts as diverged.
+ */
 function hasDiverged({ topology, member, report }: ReportContext, now: number): boolean {
   const { timeline, receivedPosition, replayedPosition = 0 } = report;
   if (receivedPosition === undefined) return true;
@@ -128,8 +135,9 @@ function hasDiverged({ topology, member, report }: ReportContext, now: number): 
 }
 
 /**
- * Servers that take writes as a primary, besides one in use that answers. Two of one generation may be one
- * server with two names, unless their changes forked from the others' at different places.
+ * The other servers that accept writes as primaries while the primary in use answers. An endpoint
+ * on the primary's own timeline may be a second name of that server. It counts only during a
+ * dispute, or if the two timelines forked at different positions.
  */
 export function secondPrimaries(topology: Topology): readonly Member[] {
   if (topology.vacantSince !== undefined) return [];
@@ -146,8 +154,8 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
 }
 
 /**
- * The words for an endpoint that claims to be the primary, and is not accepted as it.
- * `hot_standby=off` keeps other applications from reading its unacknowledged rows.
+ * The message for an endpoint that claims to be the primary, and is not accepted. It advises
+ * `hot_standby=off`, which keeps other applications from reading the server's unacknowledged rows.
  */
 export function stillPrimary(topology: Topology, member: Member): string {
   const { epoch, generations, disputed } = topology;
@@ -174,7 +182,10 @@ export function stillPrimary(topology: Topology, member: Member): string {
     `replica of ${other}: with standby.signal, and with hot_standby=off until it streams`;
 }
 
-/** Why writes are refused, and what ends that. One host of an endpoint cannot be named in a failover. */
+/**
+ * The message that says why writes are refused, and how to end that. It offers no `db.failover()`
+ * between two hosts of one endpoint, because that call cannot name a host.
+ */
 export function explainDispute(ids: readonly string[]): string {
   const [one, other] = ids.map(declaredId);
   const orCommand = one === other
@@ -186,7 +197,7 @@ export function explainDispute(ids: readonly string[]): string {
     `refused. Stop the wrong server (pg_ctl stop)${orCommand}`;
 }
 
-/** The words for a claim with a newer timeline and no other evidence. */
+/** The message for a claim with a newer timeline and no other evidence. */
 function explainUnproven(topology: Topology, member: Member, other: string): string {
   const leader = primaryOf(topology);
   const missing = missingTransactions(contestOf(topology, member, leader));

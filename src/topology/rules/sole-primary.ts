@@ -1,16 +1,16 @@
 /**
- * The platform decides who is the primary: a server that is the only living primary is followed,
- * whatever its history. A pure part of `topology.ts`; `choose-primary.ts` chooses between living
- * rivals.
+ * Follows a failover that the platform made (Patroni, a cloud provider). A server that is the only
+ * primary that answers gets the role in the end, whatever its timeline or cluster. A pure part of
+ * `topology.ts`. If several primaries answer, `choose-primary.ts` chooses.
  *
- * What is known of the server decides how long the former primary may still come back:
+ * How long the client first waits for the former primary depends on the candidate:
  *
- * - A replica that was promoted while the primary was gone is followed at once, and so is another
+ * - A replica that was promoted while the primary was gone is followed at once. So is another
  *   cluster at the primary's own address, and a server that the former primary now replicates from.
  * - An older timeline at the primary's own address is followed once the address has settled.
- * - Any other one (an old primary, a restored backup, another cluster) has to wait, and is not
- *   followed as long as a replica receives changes from the primary. Another cluster is a stand-in
- *   then: for a while the former primary can take the role back.
+ * - Any other server (an old primary, a restored backup, another cluster) has to wait, and is not
+ *   followed as long as a replica receives WAL from the primary. Another cluster is then only a
+ *   *stand-in*: within `STAND_IN_MS` the former primary can take the role back.
  *
  * @module
  */
@@ -37,11 +37,11 @@ import {
 } from "./primary-contest.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
-/** An address that moves may lead to the old server and the new one in turn (our choice). */
+/** For this long, a moving address may lead to the old and the new server in turn (our choice). */
 const SETTLE_MS = 2_000;
 /**
- * While the platform can still promote a replica that has more: Patroni does after its `ttl` and
- * `loop_wait`, 30 and 10 s.
+ * The time in which the platform may still promote a replica with more transactions than the
+ * candidate. Patroni promotes after its `ttl` and `loop_wait`, 30 and 10 s.
  */
 const PROMOTION_MS = 40_000;
 /** An automatic failover has succeeded by then, or needs an operator (our choice). */
@@ -49,7 +49,10 @@ const AUTOMATIC_MS = 60_000;
 /** After this time a stand-in has too many writes to give them up (our choice). */
 const STAND_IN_MS = 600_000;
 
-/** Follows the only living primary if its time has come, or ends the time of a stand-in. */
+/**
+ * Follows the only primary that answers, once it has waited long enough. While the present primary
+ * answers, only another cluster can take the role: by a cutover, or back from a stand-in.
+ */
 export function followSolePrimary(
   topology: Topology,
   policy: PrimaryPolicy,
@@ -77,7 +80,7 @@ export function followSolePrimary(
     : topology;
 }
 
-/** Whether the endpoint's latest answer was that of a primary, and it does not have that role. */
+/** Whether the endpoint last answered as a primary, but has another role in the topology. */
 function isUnusedPrimary({ role, said: lastReport, absence, confirmedAt }: Member): boolean {
   if (role === "primary" || absence !== undefined || lastReport?.report.role !== "primary") {
     return false;
@@ -87,6 +90,11 @@ function isUnusedPrimary({ role, said: lastReport, absence, confirmedAt }: Membe
     (lastReport.report.generation !== undefined || role === "foreign");
 }
 
+/**
+ * The results of `rankOf`, the weakest first: a server of another cluster, one of the same cluster,
+ * one at the primary's own address, a promoted replica, one that the former primary replicates
+ * from.
+ */
 const OTHER_SYSTEM = 0;
 const SAME_SYSTEM = 1;
 const OWN_ADDRESS = 2;
@@ -98,7 +106,7 @@ function rankOf({ lastPrimary, decision, members }: Topology, member: Member): n
   const isForeign = member.role === "foreign";
   if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
   if (decision?.id === member.endpoint.id) return OWN_ADDRESS;
-  // After an upgrade or a restore another server may lead, and the former primary be its replica.
+  // After an upgrade or a restore, the former primary may be a replica of the candidate.
   const former = members.find(({ endpoint }) => endpoint.id === decision?.id);
   if (isForeign) return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
   const { receiving, replayedTimeline, timeline = replayedTimeline } = former?.said?.report ?? {};
@@ -107,21 +115,25 @@ function rankOf({ lastPrimary, decision, members }: Topology, member: Member): n
   return isFollowed ? FOLLOWED : SAME_SYSTEM;
 }
 
-/** Whether it was seen as a replica, and became a primary after that time with all it had. */
+/**
+ * Whether the server was seen as a replica, and became a primary later than `after` without losing
+ * a transaction.
+ */
 function isPromoted({ claim, bar }: Member, after = -Infinity): boolean {
   return claim?.wasReplica === true && !bar && !claim.hadMore && claim.since > after;
 }
 
-/** How long it must have been the only living primary. */
+/** How long the server must have been the only primary that answers before it gets the role. */
 function requiredWaitMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
   const { lastPrimary, decision } = topology;
   if (isSameServer(lastPrimary?.report, reportOf(member)) && !member.bar) {
     return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
   }
   if (rankOf(topology, member) === FOLLOWED && (member.generation ?? 0) < topology.epoch) return 0;
-  // A restart of the process ends a refusal, whatever its store has recorded.
+  // A primary that is known only from the store causes no refusal, so that restarting the process
+  // ends a refusal.
   if (policy.onHistoryChange === "refuse" && (lastPrimary || !decision)) return Infinity;
-  // Only replicas have said which database is meant.
+  // No primary was ever known, so the cluster's system identifier comes from replicas alone.
   if (decision === undefined && member.role === "foreign") return 0;
   const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
   return policy.failover === "automatic" && !isAlone
@@ -129,6 +141,7 @@ function requiredWaitMs(topology: Topology, member: Member, policy: PrimaryPolic
     : waitForPlatformMs(topology, member);
 }
 
+/** How long the platform gets to bring back the former primary, or to promote a better server. */
 function waitForPlatformMs(topology: Topology, member: Member): number {
   const { generation = 0, followers = 0, refusesWrites } = reportOf(member);
   const rank = rankOf(topology, member);
@@ -156,14 +169,20 @@ function mayHaveBeenPromoted(topology: Topology, member: Member): boolean {
     claim.since > (topology.lastPrimary?.writableAt ?? -Infinity) && !hasLost(member);
 }
 
-/** Since when this client's probes show it as the only running primary, without that role; `Infinity`: they do not. */
+/**
+ * Since when this client's probes show the member as the only running primary, although it does not
+ * have that role; `Infinity`: they do not show that.
+ */
 export function aloneSince({ vacantSince = Infinity, members }: Topology, member: Member): number {
   const lostAt = members.flatMap((m) => m.role === "primary" ? m.absence?.since ?? [] : []);
   const steadySince = isUnusedPrimary(member) ? member.trend?.steadySince : undefined;
   return Math.max(vacantSince, steadySince ?? Infinity, ...lostAt);
 }
 
-/** Whether probes show that it was alone for so long. Time in which nobody asked proves nothing. */
+/**
+ * Whether probes show that the member has been the only primary for `waitMs`. The times of the
+ * probes count and not the clock, because a time without probes proves nothing.
+ */
 function hasWaited(topology: Topology, member: Member, waitMs: number): boolean {
   const { id, since = Infinity } = topology.seenByOthers?.alone ?? {};
   const from = Math.min(aloneSince(topology, member), id === member.endpoint.id ? since : Infinity);
@@ -188,14 +207,18 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
     const mayFollowCandidate = isSameCluster && (candidateReport.followers ?? 0) > 0 &&
       (timeline === undefined || timeline === candidateReport.generation);
     if (mayFollowCandidate) return false;
-    // The replicas of a frozen primary report that they receive for a minute, but get nothing.
+    // The WAL receivers of a frozen primary stay connected for a minute, but get nothing. So only
+    // new transactions on a replica show that the primary is running.
     const grewAfter = replica.trend?.grewAfter ?? -Infinity;
     if (rank === PROMOTED) return grewAfter > Math.max(vacantSince, now - SETTLE_MS);
     return decision !== undefined || transactionsOf(replica) > transactionsOf(member);
   });
 }
 
-/** Whether the cluster that was left takes writes again. A new client would choose it, so all agree. */
+/**
+ * Whether the cluster that this client left takes writes again, and gets the role back. A new
+ * client would choose that cluster, and all clients must write to the same one.
+ */
 function isFormerClusterBack(
   topology: Topology,
   member: Member,

@@ -36,7 +36,7 @@ export function withSystem(topology: Topology, id: string, report: RoleReport): 
   const isSame = system === topology.system &&
     members.every((m, i) => m === topology.members[i]);
   if (isSame) return topology;
-  // The primary so far belongs to another database, whose generations mean nothing here.
+  // If the primary so far belongs to another cluster, its timeline is no longer the epoch.
   const isMistaken = isForeign({ system }, topology.decision ?? {});
   return {
     ...topology,
@@ -56,9 +56,9 @@ const NO_PAST = {
 } as const;
 
 /**
- * The system identifier that counts as the cluster's. It is that of the first primary whose
- * endpoint has a say, or that was seen as a replica before. Until then it is one that two endpoints
- * report, and no other two.
+ * The system identifier that counts as the cluster's. It is that of the first primary that is among
+ * `decidersOf`, or that was seen as a replica before. Without such a primary, it is one that at
+ * least two endpoints report, and more endpoints than report any other.
  */
 function establishedSystem(
   members: readonly Member[],
@@ -78,9 +78,9 @@ function establishedSystem(
 }
 
 /**
- * The endpoints that say which database is meant: those declared as the primary, else the
- * undeclared ones, else all. A replica's address may lead to a logical subscriber, or by mistake to
- * another cluster.
+ * The endpoints whose system identifier counts as the cluster's: those declared as the primary,
+ * else those without a declared role, else all. A replica's address may lead to a logical
+ * subscriber, or by mistake to another cluster.
  */
 function decidersOf(members: readonly Member[]): readonly Member[] {
   const declaredAs = (role: Role | undefined): readonly Member[] =>
@@ -89,8 +89,8 @@ function decidersOf(members: readonly Member[]): readonly Member[] {
 }
 
 /**
- * How long a server on an endpoint declared as a replica waits for the others to say which database
- * is meant. One that refuses logins never does (our choice).
+ * How long a primary on an endpoint declared as a replica waits for the other endpoints to report
+ * their system identifier (our choice). An endpoint that refuses logins never reports it.
  */
 const DECIDERS_MS = 3_000;
 
@@ -107,7 +107,7 @@ export function mayTakeWrites({ members, decision }: Topology, member: Member): 
   if (known.length > 0) return known.includes(system);
   // No other endpoint has answered. A server on its first timeline never was a standby.
   if (lastReport?.report.generation === 1) return false;
-  // Another client has seen it as the primary, or this one as a replica.
+  // Another client has seen the server as the primary, or this client has seen it as a replica.
   if (member.role === "primary" || claim?.wasReplica === true) return true;
   return others.every(({ absence }) => absence !== undefined) ||
     (lastReport?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
@@ -122,8 +122,9 @@ export function whyPassedOver(topology: Topology, member: Member): string | unde
 }
 
 /**
- * The endpoints that may have moved to this one's database too: servers are upgraded one after the
- * other, and these have not answered since this one was.
+ * The endpoints that may by now have this member's system identifier too. An upgrade changes the
+ * identifier on one server after the other, and these endpoints have not answered since this member
+ * changed.
  */
 export function mayHaveMoved({ members }: Topology, { role, trend }: Member): readonly string[] {
   if (role !== "primary" && role !== "foreign") return [];
@@ -135,8 +136,8 @@ export function mayHaveMoved({ members }: Topology, { role, trend }: Member): re
 }
 
 /**
- * Follows replicas to another database, in a client that has never had a primary: all that answer
- * belong to that one.
+ * Adopts another system identifier if the client has never had a primary, and all endpoints that
+ * answer are replicas with that identifier.
  */
 export function withReplicasOnly(topology: Topology): Topology {
   const answering = topology.members.filter(({ absence }) => absence === undefined);
@@ -154,8 +155,8 @@ export function withReplicasOnly(topology: Topology): Topology {
 }
 
 /**
- * Forgets the database when its last server is removed: the endpoints that are left may be another
- * one.
+ * Forgets the cluster's system identifier and timeline when its last server is removed, so that the
+ * remaining endpoints, which belong to another cluster, can be used.
  */
 export function withoutDatabase(topology: Topology): Topology {
   const { system, members } = topology;

@@ -1,7 +1,15 @@
 /**
  * The topology: which endpoint is the primary, which are its replicas. A pure reducer.
  *
- * Each source has its own weight:
+ * The terms of this folder:
+ *
+ * - A *report* is a server's answer to a probe of its role. `Member.said` holds the last one.
+ * - A *claim* is a server's report that it is a primary.
+ * - A *generation* is a primary's timeline, and the *epoch* is that of the present primary.
+ * - A *bar* is a decision that a server must not be the primary (`model/decision.ts`).
+ * - To *follow* a primary means, for a replica, to stream from it, and for a client, to use it.
+ *
+ * Each source of a role has its own weight:
  *
  * - **An inspection** (`reported`) is the endpoint's full report, with its generation if the
  *   database has one (PostgreSQL: the timeline). Besides an operator, only this makes an endpoint
@@ -10,12 +18,12 @@
  *   writes away. "Primary" changes no role, because an old primary that came back reports it too:
  *   an inspection has to follow.
  * - **Other processes** (`hinted`) report a role that this process has not heard from the endpoint
- *   itself: it counts as a declared one. Their decisions (`recorded`) count as its own.
+ *   itself: it counts as a declared one. Their decisions (`recorded`) count as this process's own.
  * - **An operator** (`assigned`) makes a primary until the database contradicts: the endpoint
  *   reports that it is a replica, or another endpoint has a higher generation.
  *
- * Between primaries that answer, `choose-primary.ts` has the last word. Before that a claim is judged by its generation.
- * The epoch is the primary's:
+ * A claim is first judged by its generation, as follows. If several primaries answer,
+ * `choose-primary.ts` can then overrule the result.
  *
  * 1. Lower than the epoch: an old primary that came back. It is `outdated` and gets no calls, not
  *    even reads, until it follows the primary (`lineage.ts`) or has a higher generation.
@@ -23,18 +31,19 @@
  *    loser is `outdated`.
  * 3. Equal to the epoch, or no generation, and no other endpoint is believed to be the primary: it
  *    is the primary.
- * 4. The same, but another endpoint is. That one stays and the newcomer is `outdated`, unless the
- *    other was only declared so far, or is being removed. If neither ever had a generation, nothing
- *    distinguishes the old primary from the new one; then the newcomer also wins if the other has
- *    been silent since the newcomer's last report. (That takes two claims: with one, a single lost
- *    probe would swap them; without the rule, a dead primary would block its successor for ever.)
+ * 4. Equal to the epoch, or no generation, but another endpoint is believed to be the primary: the
+ *    other endpoint keeps the role and the newcomer is `outdated`, unless the other was only
+ *    declared so far, or is being removed. If neither ever had a generation, nothing distinguishes
+ *    the old primary from the new one; then the newcomer also wins if the other has been silent
+ *    since the newcomer's last report. (That takes two claims: with one, a single lost probe would
+ *    swap them; without the rule, a dead primary would block its successor for ever.)
  *
  * A replica that only has changes of an older timeline than the epoch is `outdated` as well. An
  * endpoint of another database than the rest is `foreign`.
  *
  * `writeOnly` and `readOnly` endpoints are further addresses, not rivals: rule 4 does not apply to
- * them. `further-address.ts` says which endpoints have no part in all this, and `sole-primary.ts`
- * when an `outdated` or `foreign` one is followed because no other primary lives.
+ * them. `further-address.ts` says which endpoints' claims are ignored. `sole-primary.ts` says when
+ * an `outdated` or `foreign` endpoint becomes the primary because no other primary answers.
  *
  * @module
  */
@@ -82,8 +91,8 @@ export type TopologyEvent =
   /** An endpoint was inspected. */
   | { readonly type: "reported"; readonly id: string; readonly report: RoleReport }
   /**
-   * The endpoint did not answer an inspection. `position`: one that it had reached a second before
-   * its last answer, which came at `answeredAt`.
+   * The endpoint did not answer an inspection. Its last answer came at `answeredAt`, and `position`
+   * is a WAL position that it had reached a second before that.
    */
   | {
     readonly type: "missed";
@@ -93,7 +102,10 @@ export type TopologyEvent =
   }
   /** A handshake or a status message reported a role. */
   | { readonly type: "told"; readonly id: string; readonly role: Role }
-  /** Other processes report its role: worth as much as a declaration. `unknown`: they contradict each other. */
+  /**
+   * Other processes report the endpoint's role, which counts like a declared role. `unknown`: they
+   * contradict each other.
+   */
   | { readonly type: "hinted"; readonly id: string; readonly role: Role | "unknown" }
   /** The store's record was taken over (`sharing/rules/take-over.ts`). */
   | { readonly type: "recorded"; readonly topology: Topology }
@@ -129,8 +141,9 @@ export function stepTopology(
 }
 
 /**
- * The first report of a client's only endpoint, if it is that of a primary. Without a rival and without a past, all rules
- * lead to this result, and the first call would wait while they are compiled.
+ * A shortcut for the first report of a client's only endpoint, if that is a primary. Without a
+ * rival or an earlier report the full rules give the same result, but the client's first call would
+ * wait while the JavaScript engine compiles them.
  */
 function withLonePrimary(
   topology: Topology,
@@ -195,7 +208,7 @@ function applyReport(topology: Topology, id: string, report: RoleReport, now: nu
   if (isFurtherAddress(topology, member, report)) {
     return replaceMember(topology, asFurtherAddress(topology, updated, report));
   }
-  // Its claim is decided when the other endpoints have said which database is meant.
+  // The claim waits until the other endpoints have reported the cluster's system identifier.
   if (!mayTakeWrites(topology, updated)) {
     return replaceMember(topology, { ...updated, role: "replica" });
   }
@@ -224,7 +237,8 @@ function applyReplicaReport(
   report: RoleReport,
   now: number,
 ): Member {
-  // What one server behind a load balancer has written says nothing about the next.
+  // Behind a load balancer, the primary that answered earlier was another server. So this replica
+  // is not treated as a former primary.
   const isOtherServer = member.trend?.isBalanced === true && member.generation !== undefined;
   const updated = asReplica(topology, isOtherServer ? asPlainReplica(member) : member, report, now);
   return isAbandoned(topology, report) ? { ...updated, role: "outdated" } : updated;
@@ -237,8 +251,8 @@ function applyClaim(topology: Topology, member: Member, updated: Member): Topolo
   const accepted: Member = { ...updated, role: "primary" };
   const outdated: Member = { ...updated, role: "outdated" };
   const rival = topology.members.find((m) => m.role === "primary" && areRivals(m, member));
-  // If the endpoint that this generation was known of has gone, another one with the same is a
-  // claim like any other.
+  // A new claim of the current generation is not accepted just because that generation's primary
+  // has gone. `decideClaims` judges it like any other claim.
   const repeatsClaim = member.role !== "outdated" && member.claim?.generation === generation;
   if (
     generation === undefined ||
@@ -329,7 +343,7 @@ function applyHandshake(
   if (member.role === "foreign") return member;
   // A handshake reports no timeline, and the endpoint may be on one that was abandoned.
   if (member.role === "outdated" && generations === true) return member;
-  // A claim to be the primary has no generation here: it only confirms what is believed anyway.
+  // A handshake has no generation, so it can only confirm the present primary.
   if (role === "primary" && member.role !== "primary") return member;
   if (role === member.role && member.confirmedAt !== undefined) return member;
   return { ...member, role, confirmedAt: now };
@@ -341,7 +355,7 @@ function markAbsent(
   now: number,
 ): Member {
   const { absence } = member;
-  // Calls may have been answered between two probes.
+  // If the endpoint has answered a call since the last failed probe, its absence starts anew.
   const since = absence === undefined || answeredAt > absence.at ? now : absence.since;
   return { ...member, absence: { since, at: now, position } };
 }
