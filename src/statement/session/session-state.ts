@@ -45,9 +45,7 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
       // PostgreSQL's LOCK ends with the transaction, and is refused outside of one.
       return isMysql ? leaves("lock", "LOCK TABLES") : WORKS;
     case "flush":
-      return hasWord(span, "with") && hasWord(span, "lock") || hasWord(span, "export")
-        ? leaves("lock", "FLUSH TABLES … WITH READ LOCK")
-        : WORKS;
+      return holdsTables(span) ? leaves("lock", "FLUSH TABLES … WITH READ LOCK") : WORKS;
     case "handler":
       return hasWord(span, "open") ? leaves("cursor", "HANDLER … OPEN") : WORKS;
     case "get":
@@ -61,7 +59,7 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
         ? leaves("temporary", "CREATE TEMPORARY …", mayWrite(queryIn(span), dialect))
         : WORKS;
     case "show":
-      return isMysql && readsWarnings(span, next)
+      return isMysql && readsWarnings(span)
         ? { reads: "warnings", by: `SHOW ${next.toUpperCase()}`, works: true }
         : WORKS;
     default:
@@ -82,7 +80,12 @@ function hasWord(span: Span, word: string): boolean {
   return false;
 }
 
-function readsWarnings(span: Span, first: string): boolean {
+function holdsTables(span: Span): boolean {
+  return hasWord(span, "with") && hasWord(span, "lock") || hasWord(span, "export");
+}
+
+function readsWarnings(span: Span): boolean {
+  const first = wordAt(span, span.from + 1);
   return /^(?:warnings|errors|profiles?)$/.test(first) ||
     first === "count" && /^(?:warnings|errors)$/.test(wordAt(span, span.to - 1));
 }
@@ -104,109 +107,91 @@ const MEMORY: ReadonlyMap<string, SessionMemory> = new Map([
 const NO_CALL = /^(?:exists|filter|over|insert|materialized|recursive|row|rows|set|interval|cast)$/;
 const ADVANCES = /^(?:nextval|setval)$/;
 
-function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
-  let lock = "";
+/** How a query uses its session. */
+interface Found {
+  readonly dialect: Dialect;
+  readonly text: string;
+  lock: string;
   /** The position after the arguments of the last lock. */
-  let lockEnd = 0;
+  lockEnd: number;
   /** Whether the query does more than take locks: it reads rows, writes, or calls something else. */
-  let isLarger = false;
-  let unlocks = false;
-  let sets: SessionUse | undefined;
-  let reads: SessionUse | undefined;
-  /** Whether the query contains something that may use a setting: a table, a call, a write. */
-  let others = false;
-  /** Whether the query itself creates the state that it reads. */
-  let makes = false;
+  isLarger: boolean;
+  unlocks: boolean;
+  sets: SessionUse | undefined;
   /** The settings that it passes to `set_config`, as they are written. */
-  const settings = new Set<string>();
+  readonly settings: Set<string>;
+  reads: SessionUse | undefined;
+  /** Whether the query contains something that may use a setting: a table, a call, a write. */
+  others: boolean;
+  /** Whether the query itself creates the state that it reads. */
+  makes: boolean;
+}
+
+function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
+  const found: Found = {
+    dialect,
+    text,
+    lock: "",
+    lockEnd: 0,
+    isLarger: false,
+    unlocks: false,
+    sets: undefined,
+    settings: new Set(),
+    reads: undefined,
+    others: false,
+    makes: false,
+  };
   const made = withNames(span);
   const sources = new Set<number>();
-  /** Whether the statement, and each open parenthesis, is within a list of sources of FROM or JOIN. */
   const lists = [false];
-
-  /** Records a table, a write or a call. Among the arguments of a lock it only computes the lock's key. */
-  const noteWork = (at: number): void => {
-    others = true;
-    isLarger ||= at >= lockEnd;
-  };
-
-  /** Records the effect of a function call. Returns the position to continue at. */
-  const readCall = (at: number): number => {
-    const name = span.tokens[at]?.text.toLowerCase() ?? "";
-    if (isMark(span.tokens[at - 1], ".") && span.tokens[at - 2]?.text !== "pg_catalog") {
-      noteWork(at);
-      return at;
-    }
-    const state = ALSO_ANSWERS.test(name) ? undefined : stateOf(name, dialect);
-    const memory = MEMORY.get(name);
-    if (state === "setting" || state === "other") {
-      sets ??= leaves(state, `${name}()`);
-      // The arguments of the call do not use the setting.
-      const end = afterParenthesis(span, at + 1);
-      makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
-      return end - 1;
-    }
-    if (state === "lock") {
-      lock ||= name;
-      if (at >= lockEnd) lockEnd = afterParenthesis(span, at + 1);
-    } else if (UNLOCKS.test(name)) unlocks = true;
-    else if (state === "slot") {
-      if (isTemporarySlot(span, at, text)) sets ??= leaves("other", `${name}()`);
-    } else if (memory !== undefined && !makes) {
-      // MySQL's last_insert_id(id) sets the value that it returns.
-      if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) others = true;
-      else reads ??= { reads: memory, by: `${name}()`, works: true };
-    } else if (ADVANCES.test(name)) makes = others = isLarger = true;
-    else if (BESIDE_LOCK.test(name)) others = true;
-    else if (!sources.has(at) && name !== "current_setting" && !isNoCall(span, at)) noteWork(at);
-    return at;
-  };
-
   for (let at = span.from; at < span.to; at++) {
     const word = wordAt(span, at);
-    const token = span.tokens[at];
-    const beginsList = word === "from" || word === "join";
-    if (isMark(token, "(")) lists.push(false);
-    else if (isMark(token, ")") && lists.length > 1) lists.pop();
-    else if (beginsList || LIST_ENDS.test(word)) lists[lists.length - 1] = beginsList;
-    if (beginsList || isMark(token, ",") && lists.at(-1)) {
+    if (precedesSource(span, at, lists)) {
       sources.add(at + 1);
-      if (namesTable(span, at + 1, made)) noteWork(at);
+      if (namesTable(span, at + 1, made)) noteWork(found, at);
     }
-    if (beginsList) {
-      isLarger ||= at >= lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
-    } else if (word === "where") isLarger ||= at >= lockEnd && sources.size > 0;
+    if (word === "from" || word === "join") {
+      found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
+    } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
     else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") {
-      noteWork(at);
-    } else if (word === "returning") makes = true;
+      noteWork(found, at);
+    } else if (word === "returning") found.makes = true;
     else if (word === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
       return leaves("temporary", "SELECT INTO TEMPORARY", mayWrite(span, dialect));
     }
-    if (isMark(span.tokens[at + 1], "(") && isName(token)) {
-      if (word === "current_setting") others ||= settings.has(argumentOf(span, at, text));
-      if (word === "set_config") settings.add(argumentOf(span, at, text));
-      at = readCall(at);
+    if (isMark(span.tokens[at + 1], "(") && isName(span.tokens[at])) {
+      if (isWord(span.tokens[at], "current_setting")) {
+        found.others ||= found.settings.has(argumentOf(span, at, text));
+      }
+      if (isWord(span.tokens[at], "set_config")) found.settings.add(argumentOf(span, at, text));
+      at = readCall(span, at, found, sources.has(at));
     }
   }
-  if (lock !== "" && !unlocks) {
-    return leaves("lock", `${lock}()`, isLarger || callsSource(span, sources, dialect));
+  if (found.lock !== "" && !found.unlocks) {
+    return leaves("lock", `${found.lock}()`, found.isLarger || callsSource(span, sources, dialect));
   }
   const variables = dialect === "mysql" ? readMysqlVariables(span) : undefined;
-  reads ??= variables?.reads;
-  if (reads !== undefined && !makes && !isOwnSequence(span, text)) return reads;
+  const reads = found.reads ?? variables?.reads;
+  if (reads !== undefined && !found.makes && !isOwnSequence(span, text)) return reads;
   if (variables?.answers !== undefined) {
     return { ...variables.answers, works: mayWrite(span, dialect) };
   }
-  sets ??= variables?.sets;
-  return others || sets === undefined ? WORKS : { ...sets, works: sets.works || makes };
+  const sets = found.others ? undefined : found.sets ?? variables?.sets;
+  return sets === undefined ? WORKS : { ...sets, works: sets.works || found.makes };
+}
+
+/** Records a table, a write or a call. Among the arguments of a lock it only computes the lock's key. */
+function noteWork(found: Found, at: number): void {
+  found.others = true;
+  found.isLarger ||= at >= found.lockEnd;
 }
 
 /** Whether a source of FROM is a function that may write: `select * from next_job(), pg_advisory_lock(1)`. */
 function callsSource(span: Span, sources: ReadonlySet<number>, dialect: Dialect): boolean {
-  return [...sources].some((from) =>
-    isName(span.tokens[from]) && isMark(span.tokens[from + 1], "(") &&
-    mayWrite({ ...span, from, to: from + 2 }, dialect)
-  );
+  return [...sources].some((from) => {
+    if (!isName(span.tokens[from]) || !isMark(span.tokens[from + 1], "(")) return false;
+    return mayWrite({ ...span, from, to: from + 2 }, dialect);
+  });
 }
 
 /** The first argument of a call, in lower case because setting names ignore case. */
@@ -215,15 +200,62 @@ function argumentOf({ tokens }: Span, at: number, text: string): string {
   return text.slice(token?.start, token?.end).toLowerCase();
 }
 
+/**
+ * Whether a source of FROM or JOIN follows this token. It is called for each token, and keeps in `lists` whether the
+ * statement and each open parenthesis is within a list of sources.
+ */
+function precedesSource(span: Span, at: number, lists: boolean[]): boolean {
+  const token = span.tokens[at], word = wordAt(span, at);
+  const begins = word === "from" || word === "join";
+  if (isMark(token, "(")) lists.push(false);
+  else if (isMark(token, ")") && lists.length > 1) lists.pop();
+  else if (begins || LIST_ENDS.test(word)) lists[lists.length - 1] = begins;
+  return begins || isMark(token, ",") && lists.at(-1) === true;
+}
+
 const LIST_ENDS =
   /^(?:where|group|order|having|limit|offset|fetch|for|union|except|intersect|window|returning|set)$/;
 
+/** Records the effect of a function call. Returns the position to continue at. */
+function readCall(span: Span, at: number, found: Found, isSource: boolean): number {
+  const token = span.tokens[at];
+  const name = token?.text.toLowerCase() ?? "";
+  if (isMark(span.tokens[at - 1], ".") && span.tokens[at - 2]?.text !== "pg_catalog") {
+    noteWork(found, at);
+    return at;
+  }
+  const state = ALSO_ANSWERS.test(name) ? undefined : stateOf(name, found.dialect);
+  const memory = MEMORY.get(name);
+  if (state === "setting" || state === "other") {
+    found.sets ??= leaves(state, `${name}()`);
+    // The arguments of the call do not use the setting.
+    const end = afterParenthesis(span, at + 1);
+    found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
+    return end - 1;
+  }
+  if (state === "lock") {
+    found.lock ||= name;
+    if (at >= found.lockEnd) found.lockEnd = afterParenthesis(span, at + 1);
+  } else if (UNLOCKS.test(name)) found.unlocks = true;
+  else if (state === "slot") {
+    if (isTemporarySlot(span, at, found.text)) found.sets ??= leaves("other", `${name}()`);
+  } else if (memory !== undefined && !found.makes) {
+    // MySQL's last_insert_id(id) sets the value that it returns.
+    if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;
+    else found.reads ??= { reads: memory, by: `${name}()`, works: true };
+  } else if (ADVANCES.test(name)) found.makes = found.others = found.isLarger = true;
+  else if (BESIDE_LOCK.test(name)) found.others = true;
+  else if (!isSource && name !== "current_setting" && !isNoCall(span, at)) noteWork(found, at);
+  return at;
+}
+
 /** Whether the name is no function call but a keyword, a type, or an alias with its columns. */
 function isNoCall(span: Span, at: number): boolean {
+  const token = span.tokens[at];
   const before = span.tokens[at - 1];
   if (isMark(before, ")") || isMark(before, "::") || isWord(before, "as")) return true;
   const word = wordAt(span, at);
-  return isReserved(word) || NO_CALL.test(word);
+  return token?.kind === "word" && (isReserved(word) || NO_CALL.test(word));
 }
 
 /** The names that a WITH defines. They are no tables. */
