@@ -144,7 +144,7 @@ export async function runTransactionOnce<T>(
 class Taken extends Error {
   readonly refusal: HoldfastError;
   constructor(refusal: HoldfastError) {
-    super();
+    super("The idempotency key exists");
     this.refusal = refusal;
   }
 }

@@ -26,7 +26,7 @@ export function keepResult(
 export function reviveResult<R>(outcome: string, makers: Makers): Result<R> {
   const stored = decode(outcome, makers) as number | Partial<Result<R>>; // as `keepResult` or a marked statement wrote it
   const kept: Partial<Result<R>> = typeof stored === "number" ? { rowsAffected: stored } : stored;
-  if (typeof kept !== "object") throw new TypeError();
+  if (typeof kept !== "object") throw new TypeError("The stored value is no result");
   const { kind = "command", rows = [], fields = [], rowsAffected = 0 } = kept;
   const { lastInsertId, command } = kept;
   return {

@@ -5,6 +5,13 @@
  * @module
  */
 
+import {
+  CIRCUIT_NUMBERS,
+  HOLDFAST_NUMBERS,
+  OUTLIER_NUMBERS,
+  SHARING_NUMBERS,
+} from "./generated/defaults.ts";
+
 /** All quorum rules. */
 export interface ClusterRules {
   /**
@@ -53,18 +60,18 @@ export interface ClusterRules {
   readonly syncsPerSecond: number;
 }
 
-/** The defaults, with sources in {@link ClusterRules}. A test compares them with those of the options. */
+/** The defaults, with sources in {@link ClusterRules}. */
 export const CLUSTER_DEFAULTS: ClusterRules = {
-  quorumRatio: 0.5,
+  quorumRatio: SHARING_NUMBERS.quorumRatio,
   hearingMs: 1_000,
   evidenceMs: 30_000,
-  cooldownMs: 1_000,
-  maxCooldownMs: 30_000,
+  cooldownMs: CIRCUIT_NUMBERS.cooldownMs,
+  maxCooldownMs: CIRCUIT_NUMBERS.maxCooldownMs,
   trialTimeoutMs: 10_000,
-  rampMs: 10_000,
-  maxEjectedRatio: 0.5,
-  panicRatio: 0.5,
-  quietSyncMs: 10_000,
-  busySyncMs: 1_000,
-  syncsPerSecond: 200,
+  rampMs: HOLDFAST_NUMBERS.rampMs,
+  maxEjectedRatio: OUTLIER_NUMBERS.maxEjectedRatio,
+  panicRatio: OUTLIER_NUMBERS.panicRatio,
+  quietSyncMs: SHARING_NUMBERS.quietSyncMs,
+  busySyncMs: SHARING_NUMBERS.busySyncMs,
+  syncsPerSecond: SHARING_NUMBERS.syncsPerSecond,
 };

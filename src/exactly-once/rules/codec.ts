@@ -117,7 +117,7 @@ function fromJson(json: Json, makers: Makers): unknown {
       return withCount(rows, count);
     }
     default:
-      throw new Unkeepable(); // A later version has stored it.
+      throw new Unkeepable("A later version has stored the value");
   }
 }
 
