@@ -73,16 +73,7 @@ export class Tokens {
       const present = rows.map(([name, indexed]): PresentColumn => ({ name: name ?? "", indexed }));
       const changes = tokenTableStatements(dialect, table, present);
       try {
-        for (const text of changes) {
-          if (rows.length === 0 || dialect === "mysql") await this.#session.execute(text);
-          else {
-            // The lock timeout is short, because other statements that need the table queue behind this one while it waits.
-            await this.#session.transaction(async (tx) => {
-              await tx.query("set local lock_timeout = '500ms'");
-              await tx.query(text);
-            }, { exactlyOnce: false, attempts: MAX_LOCK_TRIES });
-          }
-        }
+        for (const text of changes) await this.#change(text, rows.length > 0);
         return;
       } catch (error) {
         // Of two processes that make the same change at once, one is refused. It finds the change made when it
@@ -126,6 +117,18 @@ export class Tokens {
       if (rowsAffected < most) break;
     }
     return deleted;
+  }
+
+  /**
+   * Changes the table. The lock timeout is short, because other statements that need the table queue behind
+   * this one while it waits.
+   */
+  #change(text: string, isInUse: boolean): Promise<unknown> {
+    if (!isInUse || this.#client.dialect === "mysql") return this.#session.execute(text);
+    return this.#session.transaction(async (tx) => {
+      await tx.query("set local lock_timeout = '500ms'");
+      await tx.query(text);
+    }, { exactlyOnce: false, attempts: MAX_LOCK_TRIES });
   }
 
   async #ask(text: string, params: readonly unknown[]): Promise<Result> {

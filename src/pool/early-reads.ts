@@ -42,36 +42,22 @@ export class EarlyReads {
 
   /** A connect begins. */
   begin(): EarlyRead {
-    const { permits, waiters } = this.#host;
     let maySend = true;
-    let requeue: (() => void) | undefined;
+    let sent: { readonly waiter: Waiter; readonly connection: Connection } | undefined;
     return {
       send: (connection) => {
-        if (!maySend || permits.inUse + this.waiters.size >= permits.allowed) return false;
-        // Only the first, so that calls begin in the order of their arrival.
-        const waiter = waiters.at(0);
-        const answer = waiter?.sendEarly?.(connection);
-        if (waiter === undefined || answer === undefined) return false;
+        const waiter = maySend ? this.#send(connection) : undefined;
+        if (waiter === undefined) return false;
         maySend = false;
-        permits.waiting--;
-        waiters.take();
-        this.waiters.add(waiter);
-        this.#running.add(connection);
-        const ended = (): boolean => this.#running.delete(connection);
-        answer.then(ended, ended);
-        requeue = () => {
-          requeue = undefined;
-          if (!this.waiters.delete(waiter)) return this.abandon(connection);
-          if (this.#host.isClosed) return waiter.refused(poolClosed());
-          if (permits.inUse >= permits.allowed) this.abandon(connection);
-          waiters.insert(waiter, () => true);
-          permits.waiting++;
-        };
+        sent = { waiter, connection };
         return true;
       },
       end: () => {
         maySend = false;
-        requeue?.();
+        if (sent === undefined) return;
+        const { waiter, connection } = sent;
+        sent = undefined;
+        this.#requeue(waiter, connection);
       },
     };
   }
@@ -79,5 +65,32 @@ export class EarlyReads {
   /** Cuts the connection if its early read still runs: no other caller could use it. */
   abandon(connection: Connection): void {
     if (this.#running.has(connection)) connection.destroy();
+  }
+
+  /** Sends the read of the first caller, and takes that caller from the queue. `undefined`: nothing was sent. */
+  #send(connection: Connection): Waiter | undefined {
+    const { permits, waiters } = this.#host;
+    if (permits.inUse + this.waiters.size >= permits.allowed) return undefined;
+    // Only the first, so that calls begin in the order of their arrival.
+    const waiter = waiters.at(0);
+    const answer = waiter?.sendEarly?.(connection);
+    if (waiter === undefined || answer === undefined) return undefined;
+    permits.waiting--;
+    waiters.take();
+    this.waiters.add(waiter);
+    this.#running.add(connection);
+    const ended = (): boolean => this.#running.delete(connection);
+    answer.then(ended, ended);
+    return waiter;
+  }
+
+  /** Returns the caller to the front of the queue, if it still waits. */
+  #requeue(waiter: Waiter, connection: Connection): void {
+    const { permits, waiters, isClosed } = this.#host;
+    if (!this.waiters.delete(waiter)) return this.abandon(connection);
+    if (isClosed) return waiter.refused(poolClosed());
+    if (permits.inUse >= permits.allowed) this.abandon(connection);
+    waiters.insert(waiter, () => true);
+    permits.waiting++;
   }
 }
