@@ -9,7 +9,6 @@
 
 import { boundOf, wait } from "../async/wait.ts";
 import { beginCall, endCall, type RunningCall } from "../call/in-flight.ts";
-import { refuseAfterCrashes } from "../call/retry/crashes.ts";
 import { ClosedError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -22,7 +21,6 @@ import { tellQuietly } from "../observability/event-bus.ts";
 import type { Lease } from "../pool/lease.ts";
 import { countReserved, type Permits } from "../pool/rules/permits.ts";
 import type { Notice, Notification, TransactionState } from "../ports/connector.ts";
-import { loneReplica } from "../routing/rules/lone-replica.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import type { Plan } from "../statement/statement-cache.ts";
@@ -37,11 +35,11 @@ import {
   cannotHold,
   diedIdle,
   idleTooLong,
+  interrupted,
   type Loss,
   lostEarlier,
   noLongerPrimary,
   RELEASED,
-  wroteAfterAll,
 } from "./reserve-loss.ts";
 import {
   leavesForGood,
@@ -53,10 +51,9 @@ import {
   type ReserveTerms,
   stateOf,
 } from "./reserved-statement.ts";
+import { loseIfUnusable, MAX_EXCHANGES, prepareRetry, type ReservedRun } from "./reserved-run.ts";
 import { isStep, judgeOne, runOne, runsSteps, sendSteps } from "./steps.ts";
 
-/** How often the first statement may get another connection (our choice). */
-const MAX_EXCHANGES = 3;
 /** The default idle timeout: a reserved connection without statements for this long was forgotten (our choice). */
 const IDLE_MS = 300_000;
 
@@ -128,6 +125,11 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return this.#loss !== undefined;
   }
 
+  /** Whether nothing was done on the connection, and the reservation has not ended. */
+  get isReplaceable(): boolean {
+    return this.#isUnused && !this.#isDestroyed && !this.isLost;
+  }
+
   mayStartAgain(): boolean {
     return this.terms.mayStartAgain?.() ?? this.#mayBegin;
   }
@@ -179,7 +181,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   adopt(endpoint: HealthEndpoint, lease: Lease): void {
     this.endpoint = endpoint;
     this.lease = lease;
-    countReserved(this.#permits = this.pool.permits, 1);
+    this.#permits = this.pool.permits;
+    countReserved(this.#permits, 1);
     lease.connection.onNotification = (notification) => {
       for (const listener of this.listeners) tellQuietly(listener, notification);
     };
@@ -234,11 +237,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Takes the connection from a function that still runs. The error's `executed` speaks of all its statements. */
   async interrupt(): Promise<HoldfastError> {
     await this.release(true);
-    const executed = this.#mayHaveCommitted ? "unknown" : "no";
-    const reason = this.#loss?.(executed);
-    if (reason !== undefined && (executed === "no" || reason.executed !== "no")) return reason;
-    const message = reason?.message ?? "The connection was released";
-    return new ClosedError(message, { executed, cause: reason });
+    return interrupted(this.#loss, this.#mayHaveCommitted ? "unknown" : "no");
   }
 
   /** Answers a BEGIN without sending it, if it can go with the next statement. */
@@ -285,79 +284,82 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   async #run(call: ReservedCall, before?: Promise<unknown>): Promise<Result> {
     if (before !== undefined) {
       await before;
-      const deferred = call.mayDefer && this.#deferBegin(call);
+      const deferred = call.mayDefer ? this.#deferBegin(call) : undefined;
       if (deferred) return deferred;
     }
     const { timeoutMs, signal } = call;
     // Nothing is sent for a statement whose signal has fired, so the BEGIN goes on waiting.
     const takesBegin = this.begin !== undefined && signal?.aborted !== true;
     if (takesBegin && !isStep(this, call)) await this.#sendBegin({ timeoutMs, signal });
-    const begin = takesBegin ? this.begin : undefined;
-    let lost: HoldfastError | undefined;
-    this.#isUnused = begin !== undefined || (call.mayMove ?? this.#isUnused);
-    const deadlineAt = this.clock.now() + (timeoutMs ?? this.terms.timeoutMs);
-    const left = (): number => Math.max(0, deadlineAt - this.clock.now());
-    const send = (): Promise<Result> => this.#runOnce(call, left());
-    const breaks = this.breaks = this.terms.breaks ?? [];
-    this.#isBusy = true;
-    this.#countUntil(deadlineAt);
-    this.setBusy();
+    const run = this.#startRun(call, takesBegin);
+    const { mayBegin, leftMs } = run;
     try {
-      if (this.#movable?.canMove) return await this.#movable.run(call, left, send);
-      const mayBegin = this.#mayBegin;
-      if (mayBegin) this.writes = this.terms.writes ?? asksToWrite((begin?.call ?? call).text);
-      for (let exchanges = 0;; exchanges++) {
+      if (this.#movable?.canMove) return await this.#runMovable(run, this.#movable);
+      for (;; run.exchanges++) {
         let isLate = false;
         try {
           if (mayBegin && this.client.dialect === "mysql") {
             this.#movable = new MovableTransaction(this);
-            return await this.#movable.run(call, left, send);
+            return await this.#runMovable(run, this.#movable);
           }
-          const result = await send();
+          const result = await this.#runOnce(run.call, leftMs());
           if (!this.#isUnused || this.transactionState === "idle") return result;
-          if (!(mayBeOnReadOnly(this) && await isBegunOnReadOnly(this, left()))) {
-            if (mayBegin && mayHaveToMove(this) && this.transactionState === "open") {
-              const movable = this.#movable = new MovableTransaction(this);
-              // A statement that went with the BEGIN is sent again, as it may hold a snapshot or a lock.
-              const isBeginAlone = movable.noteSetup(begin?.call ?? call) && begin === undefined;
-              if (movable.canMove && !isBeginAlone) return await movable.run(call, left, send);
-            }
-            return result;
+          if (!(mayBeOnReadOnly(this) && await isBegunOnReadOnly(this, leftMs()))) {
+            const resent = mayBegin && mayHaveToMove(this) ? this.#makeMovable(run) : undefined;
+            return resent === undefined ? result : await resent;
           }
-          await this.#runOnce({ text: "rollback", params: [] }, left());
+          await this.#runOnce({ text: "rollback", params: [] }, leftMs());
         } catch (error) {
-          isLate = isBehind(error) && exchanges < MAX_EXCHANGES;
-          if (!isLate) {
-            if (!isHoldfastError(error)) throw error;
-            if (lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(lost);
-            if (exchanges === MAX_EXCHANGES) throw error;
-            this.writes ||= error.kind === "readOnly";
-            // After its BEGIN was answered, a statement moves only for a reason that BEGIN would have found.
-            const mayReplace = begin !== undefined && this.begin === undefined
-              ? this.transactionState !== "idle" && await isBegunOnReadOnly(this, left())
-              : this.#mayReplaceConnection(error);
-            if (!mayReplace) throw error;
-            await refuseAfterCrashes(this.scope, { signal, breaks, deadlineAt }, () => error);
-            if (error.executed !== "no") {
-              lost = error;
-              call = { ...call, isSecondCopy: true };
-            }
-          }
+          isLate = isBehind(error) && run.exchanges < MAX_EXCHANGES;
+          if (!isLate) await prepareRetry(this, run, error);
         }
         this.begin = undefined;
-        await this.replaceConnection(left, isLate);
-        this.begin = begin;
+        await this.replaceConnection(leftMs, isLate);
+        this.begin = run.begin;
       }
     } catch (error) {
-      const hasBeginFailed = begin !== undefined && this.begin !== undefined;
-      if (this.lease === undefined || hasBeginFailed) this.lose(error);
+      loseIfUnusable(this, run, error);
       throw error;
     } finally {
-      this.#isUnused = this.#isBusy = false;
-      if (this.#dueLoss !== undefined) this.#end(this.#dueLoss);
-      if (this.lease === undefined) this.#countUntil(undefined);
-      this.#watchIdle();
+      this.#endRun();
     }
+  }
+
+  #startRun(call: ReservedCall, takesBegin: boolean): ReservedRun {
+    const begin = takesBegin ? this.begin : undefined;
+    this.#isUnused = begin !== undefined || (call.mayMove ?? this.#isUnused);
+    const deadlineAt = this.clock.now() + (call.timeoutMs ?? this.terms.timeoutMs);
+    const leftMs = (): number => Math.max(0, deadlineAt - this.clock.now());
+    const breaks = this.terms.breaks ?? [];
+    this.breaks = breaks;
+    this.#isBusy = true;
+    this.#countUntil(deadlineAt);
+    this.setBusy();
+    const mayBegin = !this.#movable?.canMove && this.#mayBegin;
+    if (mayBegin) this.writes = this.terms.writes ?? asksToWrite((begin?.call ?? call).text);
+    return { call, begin, mayBegin, breaks, deadlineAt, leftMs, exchanges: 0, lost: undefined };
+  }
+
+  #endRun(): void {
+    this.#isUnused = false;
+    this.#isBusy = false;
+    if (this.#dueLoss !== undefined) this.#end(this.#dueLoss);
+    if (this.lease === undefined) this.#countUntil(undefined);
+    this.#watchIdle();
+  }
+
+  /** Lets the new transaction follow the primary. Returns the statement's new result, if it is sent again. */
+  #makeMovable(run: ReservedRun): Promise<Result> | undefined {
+    if (this.transactionState !== "open") return undefined;
+    const movable = new MovableTransaction(this);
+    this.#movable = movable;
+    // A statement that went with the BEGIN is sent again, as it may hold a snapshot or a lock.
+    const isBeginAlone = movable.noteSetup(run.begin?.call ?? run.call) && run.begin === undefined;
+    return movable.canMove && !isBeginAlone ? this.#runMovable(run, movable) : undefined;
+  }
+
+  #runMovable({ call, leftMs }: ReservedRun, movable: MovableTransaction): Promise<Result> {
+    return movable.run(call, leftMs, () => this.#runOnce(call, leftMs()));
   }
 
   async #runOnce(call: ReservedCall, timeoutMs: number): Promise<Result> {
@@ -365,7 +367,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     if (this.isReplaced(endpoint)) this.#end(noLongerPrimary(endpoint), "transaction lost");
     const plan = this.planOf(call);
     if (plan.loss !== undefined) await refuseLoss(this, plan, call);
-    if (this.lease === undefined || this.isLost || this.#isDestroyed) throw this.#lostError();
+    if (this.lease === undefined || this.#loss || this.#isDestroyed) throw this.#lostError();
     const statement = reservedStatement(this, plan, call);
     this.trace(this.begin);
     this.trace(statement);
@@ -401,17 +403,6 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     if (loss === undefined || this.#isLossReported) return lostEarlier(loss?.("no"));
     this.#isLossReported = true;
     return loss(executed);
-  }
-
-  /** Whether the statement may run on another connection instead: nothing was done on this one, or it is a read. */
-  #mayReplaceConnection(error: HoldfastError): boolean {
-    if (!this.#isUnused || this.#isDestroyed || this.isLost) return false;
-    const { topology } = this.client;
-    // A write that may have run is an `AmbiguousWriteError`.
-    return error.kind === "readOnly"
-      ? this.needsPrimary && error.executed === "no" &&
-        (!loneReplica(topology) || topology.lastPrimary !== undefined)
-      : error.code === "UNAVAILABLE" && this.lease === undefined;
   }
 
   /** `isLate`: a pooler has lent it a replica without the session's writes. So it has no session of its own to lose. */
@@ -451,7 +442,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const presence = this.#presence;
     if (presence === undefined && until !== undefined) return;
     // The new entry first: otherwise `close()` could see a count of 0 in between.
-    this.#presence = until !== undefined && beginCall(this.client, until);
+    this.#presence = until === undefined ? false : beginCall(this.client, until);
     if (presence !== false) endCall(this.client, presence);
   }
 

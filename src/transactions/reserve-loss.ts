@@ -100,3 +100,11 @@ export function cannotHold(connector = ""): string {
 function facts({ id }: HealthEndpoint, executed: Executed): ErrorFacts {
   return { executed, attempts: 1, endpoint: id };
 }
+
+/** The error of a function whose connection was taken from it. `executed` speaks of all its statements. */
+export function interrupted(loss: Loss | undefined, executed: Executed): HoldfastError {
+  const reason = loss?.(executed);
+  if (reason !== undefined && (executed === "no" || reason.executed !== "no")) return reason;
+  const message = reason?.message ?? "The connection was released";
+  return new ClosedError(message, { executed, cause: reason });
+}
