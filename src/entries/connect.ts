@@ -156,46 +156,60 @@ function refuseMisplaced({ connectorOptions, misplaced }: Driver, options: objec
 
 /** Returns the target, unless it is one of the usual mistakes. */
 function checkTarget(driver: Driver, target: unknown, path: string): NonNullable<unknown> {
-  const error = (value: string, allowed: string, field = ""): OptionError =>
-    new OptionError([{ path: path + field, value, allowed }]);
   const address = driver.ifUnset ?? "a connection string";
   if (target === undefined || target === null || target === "") {
-    throw error(show(target), address);
+    throw invalidTarget(path, show(target), address);
   }
-  if (Array.isArray(target) && target.length === 0) throw error("an empty list", address);
+  if (Array.isArray(target) && target.length === 0) {
+    throw invalidTarget(path, "an empty list", address);
+  }
   if (isConnector(target)) {
     // A `pooled()` connector keeps its connections in Durable Objects, which are named after its `endpoint` option.
     // Only `onCloudflare` supplies a default. The ids from `connect()` (`db`, `db1` …) cannot serve as one, because
     // clients of different databases would then share the same objects.
     if ("servedAs" in target && Reflect.get(target, "endpoint") === undefined) {
       const allowed = "a name. Use pooled(connector, { by, endpoint })";
-      throw error("none", allowed, ".endpoint");
+      throw invalidTarget(`${path}.endpoint`, "none", allowed);
     }
     return target;
   }
+  refuseOptionsInTarget(target, path);
+  refuseWrongUrl(driver, target, path);
+  return target;
+}
+
+function invalidTarget(path: string, value: string, allowed: string): OptionError {
+  return new OptionError([{ path, value, allowed }]);
+}
+
+/** Throws if the target has options of an endpoint or of the client. */
+function refuseOptionsInTarget(target: NonNullable<unknown>, path: string): void {
   const { id, role, url, connector } = target as Record<string, unknown>;
   if (connector || url && (id || role)) {
     const allowed =
       "a URL. Use connect([primary, replica]), or createHoldfast({ endpoints: [{ id, role, connector }] })";
-    throw error("an endpoint's options", allowed);
+    throw invalidTarget(path, "an endpoint's options", allowed);
   }
   for (const name of ["pool", "readPreference", "store"]) {
     if (url && Reflect.get(target, name)) {
-      throw error("a misplaced option", `connect(url, { ${name} })`);
+      throw invalidTarget(path, "a misplaced option", `connect(url, { ${name} })`);
     }
   }
+}
+
+/** Throws for a URL of the other dialect, and for several URLs in one target. */
+function refuseWrongUrl(driver: Driver, target: NonNullable<unknown>, path: string): void {
   const text = typeof target === "string" || target instanceof URL ? String(target) : "";
   if (driver.dialect === "postgres" && text.startsWith("mysql:")) {
     const allowed = 'a PostgreSQL URL. Use "holdfast/planetscale"';
-    throw error("a MySQL connection string", allowed);
+    throw invalidTarget(path, "a MySQL connection string", allowed);
   }
   if (driver.dialect === "mysql" && /^postgres(?:ql)?:/.test(text)) {
     const allowed = 'a MySQL URL. Use "holdfast/postgres" or "holdfast/neon"';
-    throw error("a PostgreSQL connection string", allowed);
+    throw invalidTarget(path, "a PostgreSQL connection string", allowed);
   }
   if (
     /^(?:postgres|mysql)[^?]*,\s*(?:postgres(?:ql)?|mysql):\/\//.test(text) ||
     Object.hasOwn(target, "primary") || Object.hasOwn(target, "replicas")
-  ) throw error("several URLs", "a URL. Use connect([primary, replica])");
-  return target;
+  ) throw invalidTarget(path, "several URLs", "a URL. Use connect([primary, replica])");
 }

@@ -129,32 +129,36 @@ export class ConnectionFactory {
   }
 
   #growNow(): void {
-    const { permits, leases, waiters, counts, limits, keeps, earlyReads } = this.#host;
+    const { permits, leases, waiters, counts, limits } = this.#host;
     if (permits.waiting === 1 && waiters.at(0)?.wasRefused && leases.size > 0) return;
     const now = this.#host.clock.now();
     if (counts.fullPause !== undefined && permits.waiting > 0) {
       return this.#growAtFullServer(counts.fullPause, now);
     }
     const isPausing = now < this.#pausedUntil;
-    if (!(isPausing && leases.size > 0)) {
-      const isForCallers = this.#host.watch.isPaused?.() === true;
-      const isWarm = this.#isWarm && !isPausing && !isForCallers;
-      const wanted = connectsToBegin(
-        permits,
-        isWarm ? limits : this.#coldLimits,
-        (place) => this.#waitLeftMs(place, now) <= 0,
-      );
-      for (let n = wanted; n > 0; n--) void this.connect();
-      // After a refusal a connect is tried although no caller waits. So it is known whether new connections can be opened
-      // before they are needed, and before the open ones may be closed.
-      const isTestWorthIt = counts.refusal !== undefined && !counts.isFull && keeps &&
-        earlyReads === undefined && leases.size > 0 && permits.connecting === 0;
-      if (wanted === 0 && !isForCallers && isTestWorthIt) {
-        void this.connect("callers waited");
-      }
-    }
+    if (!isPausing || leases.size === 0) this.#beginConnects(now, isPausing);
     if (permits.waiting > permits.connecting && mayGrow(permits, limits)) {
       this.#growLater(now, this.#pausedUntil);
+    }
+  }
+
+  /** Begins the connects that waiting callers and the pool's minimum need. */
+  #beginConnects(now: number, isPausing: boolean): void {
+    const { permits, leases, counts, limits, keeps, earlyReads } = this.#host;
+    const isForCallers = this.#host.watch.isPaused?.() === true;
+    const isWarm = this.#isWarm && !isPausing && !isForCallers;
+    const wanted = connectsToBegin(
+      permits,
+      isWarm ? limits : this.#coldLimits,
+      (place) => this.#waitLeftMs(place, now) <= 0,
+    );
+    for (let n = wanted; n > 0; n--) void this.connect();
+    // After a refusal a connect is tried although no caller waits. So it is known whether new connections can be opened
+    // before they are needed, and before the open ones may be closed.
+    const isTestWorthIt = counts.refusal !== undefined && !counts.isFull && keeps &&
+      earlyReads === undefined && leases.size > 0 && permits.connecting === 0;
+    if (wanted === 0 && !isForCallers && isTestWorthIt) {
+      void this.connect("callers waited");
     }
   }
 

@@ -8,12 +8,13 @@
 import { wait } from "../async/wait.ts";
 import { deposit, withdraw } from "../call/rules/retry-budget.ts";
 import { delayBefore } from "../call/rules/retry-delay.ts";
-import { isHoldfastError, UsageError } from "../errors.ts";
+import { type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
-import { reserve } from "../transactions/reservation.ts";
+import { type Reservation, reserve } from "../transactions/reservation.ts";
 import { transferLost } from "../transactions/reserve-loss.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
 import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
@@ -23,17 +24,12 @@ const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
 /** Resolves to `undefined` if it was stopped. */
 export async function runOnOwnConnection<T>(
   host: SessionHost,
-  { plan, options, activity, work }: TransferCall<T>,
+  call: TransferCall<T>,
 ): Promise<T | undefined> {
-  const { intent, bulk, readPreference, timeoutMs: givenMs } = options;
+  const { plan, activity, options: { intent, bulk, readPreference, timeoutMs: givenMs } } = call;
   const { client } = host.owner;
   const { runtime: { clock, random }, settings: { execution: { retry, timeout } } } = client;
-  if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
-  if (plan.session?.some(({ leaves }) => leaves === "lock") === true) {
-    throw new UsageError(
-      "A lock of the session would outlast this statement: run it on db.reserve()",
-    );
-  }
+  refuseStatement(plan);
   const timeoutMs = givenMs ?? (bulk === true ? timeout.bulkMs : undefined);
   const controller = new AbortController();
   const { signal } = controller;
@@ -41,7 +37,9 @@ export async function runOnOwnConnection<T>(
   let readOnly = (intent ?? plan.classification.intent) === "read";
   let delayMs = 0;
   const breaks: Break[] = [];
-  activity.onStop.add(() => activity.reason && cancel());
+  activity.onStop.add(() => {
+    if (activity.reason) cancel();
+  });
   deposit(client.budget, clock.now());
   for (let attempt = 1;; attempt++) {
     activity.onStop.add(cancel);
@@ -66,33 +64,16 @@ export async function runOnOwnConnection<T>(
       mayStartAgain,
     });
     try {
-      refuseConnector(client, plan, reservation.endpointId);
-      await reservation.run({ text: "begin", params: [], mayDefer: true });
-      // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
-      const value = await work((statement) => {
-        activity.onStop.add(cancel);
-        return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
-      });
-      if (activity.isStopped) return undefined;
-      try {
-        await reservation.run({ text: "commit", params: [] });
-      } catch (error) {
-        // All rows of the read have come.
-        if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
-      }
-      // A signal that fires from now on must not report a write as undone.
-      if (!isPlainRead(plan, options)) activity.end();
-      return value;
+      return await runInTransaction(reservation, call, cancel);
     } catch (error) {
       if (!isHoldfastError(error) || activity.isStopped) throw error;
       // As with a query: what a replica refuses as a write goes to the primary.
       const isWrite = readOnly && error.kind === "readOnly";
       const mayRetry = !activity.hasBegun && error.executed === "no" &&
-        (isWrite || TRANSIENT.test(error.kind ?? "") && attempt < retry.maxAttempts &&
-            lastingCause(error) === undefined && withdraw(client.budget, clock.now()));
-      const { idleFailure } = reservation;
-      const wasIdle = idleFailure !== undefined && error.code === "UNAVAILABLE";
-      if (!mayRetry) throw giveUp(wasIdle ? transferLost(error, idleFailure) : error);
+        (isWrite ||
+          isTransient(error) && attempt < retry.maxAttempts &&
+            withdraw(client.budget, clock.now()));
+      if (!mayRetry) throw giveUp(withIdleFailure(error, reservation));
       const deadlineAt = clock.now() + terms.timeoutMs;
       await refuseAfterCrashes(scope, { breaks, signal, deadlineAt }, () => giveUp(error));
       if (isWrite) readOnly = false;
@@ -104,4 +85,49 @@ export async function runOnOwnConnection<T>(
     await wait(scope, signal, delayMs);
     if (activity.isStopped) return undefined;
   }
+}
+
+/** Throws for a statement whose session state would be lost with its connection. */
+function refuseStatement(plan: Plan): void {
+  if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
+  if (plan.session?.some(({ leaves }) => leaves === "lock") === true) {
+    throw new UsageError(
+      "A lock of the session would outlast this statement: run it on db.reserve()",
+    );
+  }
+}
+
+/** One attempt: BEGIN, the transfer, and COMMIT unless it was stopped. */
+async function runInTransaction<T>(
+  reservation: Reservation,
+  { plan, options, activity, work }: TransferCall<T>,
+  cancel: () => void,
+): Promise<T | undefined> {
+  refuseConnector(reservation.client, plan, reservation.endpointId);
+  await reservation.run({ text: "begin", params: [], mayDefer: true });
+  // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
+  const value = await work((statement) => {
+    activity.onStop.add(cancel);
+    return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
+  });
+  if (activity.isStopped) return undefined;
+  try {
+    await reservation.run({ text: "commit", params: [] });
+  } catch (error) {
+    // All rows of the read have come.
+    if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
+  }
+  // A signal that fires from now on must not report a write as undone.
+  if (!isPlainRead(plan, options)) activity.end();
+  return value;
+}
+
+function isTransient(error: HoldfastError): boolean {
+  return TRANSIENT.test(error.kind ?? "") && lastingCause(error) === undefined;
+}
+
+/** If the connection was lost between two statements, the error names the connector's reason. */
+function withIdleFailure(error: HoldfastError, { idleFailure }: Reservation): Error {
+  const wasIdle = idleFailure !== undefined && error.code === "UNAVAILABLE";
+  return wasIdle ? transferLost(error, idleFailure) : error;
 }

@@ -51,9 +51,9 @@ export async function runTransaction<T>(
         if (doubt && isSecondCopy && error.kind === "readOnly") {
           throw wroteAfterAll(doubt);
         }
-        const isRepeatable = (call.safety ?? "write") !== "write" && error.code === "UNAVAILABLE" &&
-          lastingCause(error) === undefined;
-        if (run >= call.attempts || !(isRepeatable || nothingKept(error, call))) throw error;
+        if (run >= call.attempts || !(isSafeToRepeat(error, call) || nothingKept(error, call))) {
+          throw error;
+        }
         if (error.executed !== "no") doubt ??= error;
         if (error.kind === "readOnly") call = { ...call, writes: true };
         await refuseAfterCrashes(scope, { ...call, breaks, deadlineAt }, () => error);
@@ -89,6 +89,12 @@ export function tellRerun(
 ): void {
   const { endpoint = "", kind = "conflict" } = error;
   client.bus.emit({ type: "retry", endpoint, kind, attempt: run, delayMs });
+}
+
+/** Whether the endpoint was unavailable for a reason that may pass, and the transaction is safe to commit twice. */
+function isSafeToRepeat(error: HoldfastError, { safety }: TransactionCall): boolean {
+  return (safety ?? "write") !== "write" && error.code === "UNAVAILABLE" &&
+    lastingCause(error) === undefined;
 }
 
 /** Whether the function may run again: the error shows that the database kept nothing of the transaction. */

@@ -34,13 +34,13 @@ export interface LaneOperation {
 
 /** How the call's statement may use a connection. */
 export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
-  const { plan: { cost, session, classification }, pinnedConnection, signal } = operation;
+  const { plan: { cost, session, classification }, pinnedConnection } = operation;
   if (pinnedConnection !== undefined || operation.isSecondCopy || operation.native?.owner) {
     return "alone";
   }
   const onlyReads = operation.work === "read" && !operation.mayWrite &&
     classification.intent === "read";
-  if (isNew(cost) && onlyReads && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
+  if (onlyReads && isNew(cost) && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
   if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
   if (operation.timeoutMs < MIN_TIMEOUT_MS || operation.isolate !== undefined) return "alone";
   if (operation.batch !== undefined) {
@@ -51,11 +51,15 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
     !operation.hasIdempotencyKey;
   if (!isPlain) return "alone";
   if (onlyReads) return "read";
+  return pipelines.takesWrites ? laneOfWrite(operation) : "alone";
+}
+
+function laneOfWrite({ safety, signal, native, hedge }: LaneOperation): Lane {
   // An idempotent write is retried after a broken connection. Its first copy could still be waiting in the server's
   // input, run late, and undo the caller's next write.
-  if (!pipelines.takesWrites || operation.safety !== "write") return "alone";
+  if (safety !== "write") return "alone";
   // A signal or a hedged read's other attempt cancels one statement, which is not possible among writes.
   // The signal of a native statement is for the end of its client, which stops no write of `pg` either.
-  const isCancellable = signal !== undefined && operation.native === undefined;
-  return isCancellable || operation.hedge !== undefined ? "alone" : "write";
+  const isCancellable = signal !== undefined && native === undefined;
+  return isCancellable || hedge !== undefined ? "alone" : "write";
 }
