@@ -30,11 +30,7 @@ export function judgeMysql(failure: Failure): Outcome {
   const { code } = failure;
   if (isOfStatement(failure.message)) return STATEMENT;
   const known = mysqlOutcomes().get(code ?? "") ?? vitessOutcomes().get(code ?? "");
-  if (failure.phase === "connecting") {
-    // No statement has run, whatever the code is.
-    if (loginRefusals().has(code ?? "")) return MISCONFIGURED;
-    return known?.isThere ? known : known?.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
-  }
+  if (failure.phase === "connecting") return judgeLogin(code, known);
   if (isDemoted(code, failure.message)) return { ...READ_ONLY, isThere: true };
   // 1290 names the option that forbids the statement. Only one of them means a read-only server.
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
@@ -43,6 +39,13 @@ export function judgeMysql(failure: Failure): Outcome {
   if (known !== undefined) return known;
   // A plain error leaves the connection open. An unknown one with a closed connection is a disconnect.
   return failure.connection === "broken" || code === undefined ? DISCONNECTED : STATEMENT;
+}
+
+/** No statement has run, whatever the code is. `known` is the code's outcome for a statement. */
+function judgeLogin(code: string | undefined, known: Outcome | undefined): Outcome {
+  if (loginRefusals().has(code ?? "")) return MISCONFIGURED;
+  if (known?.isThere) return known;
+  return known?.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
 }
 
 /** Codes that refuse a login. For a running statement most of them are about other objects. */

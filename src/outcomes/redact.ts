@@ -19,6 +19,9 @@ export interface Secrets {
   readonly params: readonly unknown[];
 }
 
+/** The texts of a failure. */
+type Field = "message" | "detail" | "hint" | "where";
+
 /** The SQLSTATE classes whose primary messages quote only names. */
 const ONLY_NAMES = /^(?:2[358]|4[04]|5[37])...$/;
 /** The codes whose messages set values apart: most SQLSTATEs but those of XML, and MySQL's but "unknown" and SIGNAL. */
@@ -54,27 +57,39 @@ const unicode = /* @__PURE__ */ lazy(() => ({
 export function redact(
   failure: Failure,
   secrets: Secrets = { text: "", params: [] },
-  field: "message" | "detail" | "hint" | "where" = "message",
+  field: Field = "message",
 ): string {
   const { code = "", report = {}, origin } = failure;
   const given = field === "message" ? failure.message : report[field] ?? "";
   if (failure.isRedacted === true || origin === "network" && code !== "") return given;
-  const isFree = field !== "where" &&
-    (!MARKS_VALUES.test(code) || WORDS_FREELY.test(report.routine ?? ""));
-  const hasNoValue = !isFree && report.routine !== undefined &&
-    (field === "message" ? ONLY_NAMES.test(code) : field === "hint" && code === "42703");
+  const isFree = field !== "where" && isFreeText(code, report.routine);
   const text = field === "where"
     ? given.replace(/^((?:COPY|JSON data)\b[^:\n]*):.*$/gm, "$1")
     : given;
   const shown = field === "detail" ? withoutRow(text, code, secrets.params) : undefined;
-  // The database's own sentence around a row has only names.
-  const isDone = hasNoValue || shown !== undefined && !isFree && ONLY_NAMES.test(code);
   const rest = shown ?? text;
+  const hasNoValue = !isFree && hasOnlyNames(failure, field, shown !== undefined);
+  const params = hasNoValue ? [] : searchedValues(code, secrets.params);
+  return replaced(rest, params, valueTest(rest, isFree, failure, secrets));
+}
+
+/** Whether a failure's texts have no known form, so that nothing sets their values apart. */
+function isFreeText(code: string, routine: string | undefined): boolean {
+  return !MARKS_VALUES.test(code) || WORDS_FREELY.test(routine ?? "");
+}
+
+/** Whether a text of the database itself is known to quote no value. */
+function hasOnlyNames({ code = "", report }: Failure, field: Field, isRowHidden: boolean): boolean {
+  // The database's own sentence around a row has only names.
+  if (isRowHidden) return ONLY_NAMES.test(code);
+  if (report?.routine === undefined) return false;
+  return field === "message" ? ONLY_NAMES.test(code) : field === "hint" && code === "42703";
+}
+
+/** The parameters, with the other spellings in which an error of this code may show them. */
+function searchedValues(code: string, params: readonly unknown[]): readonly unknown[] {
   // 22023 may name a unit in lower case.
-  const params = OF_EXISTENCE.test(code) || code === "22023"
-    ? secrets.params.map(withNames)
-    : secrets.params;
-  return replaced(rest, isDone ? [] : params, valueTest(rest, isFree, failure, secrets));
+  return OF_EXISTENCE.test(code) || code === "22023" ? params.map(withNames) : params;
 }
 
 /** A name with its database and schema, each part quoted or not. */
@@ -128,12 +143,41 @@ function valueTest(
       isApart(tail, tail.charAt(0)) && message.includes(word);
   };
   const lead = (at: number): string => plain.slice(Math.max(0, at - 64), at);
+  const quotationAround = (at: number) =>
+    quotations.find(({ index, 0: all }) => index < at && at < index + all.length);
+  const isQuotedData = (at: number): boolean => {
+    const quotation = quotationAround(at);
+    const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
+    return quotation !== undefined && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index));
+  };
+  const isInsideName = (before: string, value: string, after: string): boolean => {
+    const word = restOfWord(before, after).join(value);
+    return word !== value && isName(word);
+  };
+  const isShownByDatabase = (at: number, before: string, value: string, after: string): boolean => {
+    const word = restOfWord(before, after).join(value);
+    if (isName(word) || word !== value && !/\d\D+\d/.test(value)) return false;
+    // Without quotes the database shows only numbers, and a value after a colon. An operator has its types there.
+    return quotationAround(at) !== undefined || /\d/.test(value) ||
+      /[:=] ?$/.test(before) && !/^ \w/.test(after) && report?.routine !== "op_error";
+  };
+  const partsAt = (start: number, end: number) =>
+    [lead(start), text.slice(start, end), plain.slice(end, end + 64)] as const;
+  // A match that could also be a name or a constant is judged by its place in the sentence.
+  const isValueByPlace: ValueTest = (start, end, touchesValue) => {
+    const [before, value, after] = partsAt(start, end);
+    const isRaised = report?.routine === "exec_stmt_raise";
+    const isConstant = isFree && !(isRaised && touchesValue) && isInsideWord(before, value, after);
+    // Only the author of a function quotes constants. Other servers and parsers quote data.
+    if (isRaised && (isConstant || text === message && isInsideCode(before, value, after))) {
+      return false;
+    }
+    if (isQuotedData(start)) return true;
+    if (isFree) return !isConstant && !isInsideName(before, value, after);
+    return isShownByDatabase(start, before, value, after);
+  };
   return (start, end, touchesValue) => {
-    const [before, value, after] = [
-      lead(start),
-      text.slice(start, end),
-      plain.slice(end, end + 64),
-    ];
+    const [before, value, after] = partsAt(start, end);
     if (end <= ownWords || /^\d+$/.test(value) && BEFORE_NUMBER.test(before)) return false;
     if (/^22(?:021|P05)$/.test(code) && before.endsWith('encoding "')) return false;
     if (OF_EXISTENCE.test(code) && isJoined(before, value, after)) return true;
@@ -142,23 +186,7 @@ function valueTest(
     }
     // Neither a name nor a constant has punctuation, or follows the prefix of bytes or `$1 = '`.
     if (unicode().punctuation.test(value) || /(?:[\\0]x|= ')$/.test(before)) return true;
-    const isRaised = report?.routine === "exec_stmt_raise";
-    const isConstant = isFree && !(isRaised && touchesValue) && isInsideWord(before, value, after);
-    // Only the author of a function quotes constants. Other servers and parsers quote data.
-    if (isRaised && (isConstant || text === message && isInsideCode(before, value, after))) {
-      return false;
-    }
-    const quotation = quotations.find(({ index, 0: all }) =>
-      index < start && start < index + all.length
-    );
-    const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
-    if (quotation && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index))) return true;
-    const word = restOfWord(before, after).join(value);
-    if (isFree) return !isConstant && (word === value || !isName(word));
-    if (isName(word) || word !== value && !/\d\D+\d/.test(value)) return false;
-    // Without quotes the database shows only numbers, and a value after a colon. An operator has its types there.
-    return quotation !== undefined || /\d/.test(value) ||
-      /[:=] ?$/.test(before) && !/^ \w/.test(after) && report?.routine !== "op_error";
+    return isValueByPlace(start, end, touchesValue);
   };
 }
 

@@ -17,7 +17,6 @@ export function splitStatements(tokens: readonly Token[], dialect: Dialect): Spa
   let from = 0;
   let inCreate = false;
   let parentheses = 0;
-  // BEGIN ATOMIC … END, and the CASE … END inside it.
   let blocks = 0;
   for (let at = 0; at < tokens.length; at++) {
     const token = tokens[at];
@@ -31,13 +30,20 @@ export function splitStatements(tokens: readonly Token[], dialect: Dialect): Spa
     } else if (inCreate) {
       if (isMark(token, "(")) parentheses++;
       else if (isMark(token, ")") && parentheses > 0) parentheses--;
-      else if (isWord(token, "begin") && isWord(tokens[at + 1], "atomic")) blocks++;
-      else if (isWord(token, "case") && blocks > 0) blocks++;
-      else if (isWord(token, "end") && blocks > 0) blocks--;
+      else blocks = openBlocksAfter(tokens, at, blocks);
     }
   }
   if (from < tokens.length) spans.push({ tokens, from, to: tokens.length });
   return spans;
+}
+
+/** The number of blocks that are open after this token: BEGIN ATOMIC … END, and the CASE … END inside it. */
+function openBlocksAfter(tokens: readonly Token[], at: number, open: number): number {
+  const token = tokens[at];
+  if (isWord(token, "begin") && isWord(tokens[at + 1], "atomic")) return open + 1;
+  if (open === 0) return 0;
+  if (isWord(token, "case")) return open + 1;
+  return isWord(token, "end") ? open - 1 : open;
 }
 
 /** The most words between MySQL's CREATE and the kind of object: OR REPLACE DEFINER = a @ b … */

@@ -95,9 +95,13 @@ function fromJson(json: Json, makers: Makers): unknown {
   if (Array.isArray(json)) return json.map((one) => fromJson(one, makers));
   const tag = json[TAG];
   if (tag === undefined) return fromEntries(json, makers);
-  const is = json["is"] ?? null;
+  return fromTagged(tag as string, json["is"] ?? null, makers);
+}
+
+/** A value that JSON has no form for, from its tag and its content. */
+function fromTagged(tag: string, is: Json, makers: Makers): unknown {
   const text = typeof is === "string" ? is : "";
-  switch (tag as string) {
+  switch (tag) {
     case "number":
       return Number(is);
     case "bigint":

@@ -13,7 +13,7 @@ import { isCall, isReserved } from "../functions/calls.ts";
 import { isLocal } from "../functions/session-arguments.ts";
 import { isKnown } from "../functions/known-functions.ts";
 import { beginsQuery } from "../keywords.ts";
-import { isMark, isName, isWord, type Span, wordAt } from "../span.ts";
+import { isMark, isName, isWord, type Span, type Token, wordAt } from "../span.ts";
 import {
   addUnknownCall,
   closeScope,
@@ -71,9 +71,7 @@ export function inspect(span: Span, rules: Rules): Contents {
     } else if (isMark(token, ")")) {
       opened = parentheses.pop() ?? 0;
       finding = add(finding, closeScope(sources));
-    } else if (isMark(token, ":=") && rules.dialect === "mysql") finding = add(finding, ASSIGNS);
-    else if (kind === "variable" && !text.startsWith("@@")) finding = add(finding, VARIABLE);
-    else if (kind === "executable") finding = add(finding, EXECUTABLE);
+    } else if (rules.dialect === "mysql") finding = add(finding, findMysqlState(token));
     // `U&"…" UESCAPE '!' (…)`
     const isEscaped = kind === "encoded" && isWord(tokens[at + 1], "uescape");
     const next = isEscaped ? at + 3 : at + 1;
@@ -96,6 +94,13 @@ const EXECUTABLE: Finding = {
   leavesState: true,
   because: "holds a comment that MySQL runs, depending on its version",
 };
+
+/** Finds MySQL's user variables, and the comments that it runs. */
+function findMysqlState(token: Token): Finding {
+  if (isMark(token, ":=")) return ASSIGNS;
+  if (token.kind === "variable" && !token.text.startsWith("@@")) return VARIABLE;
+  return token.kind === "executable" ? EXECUTABLE : READS;
+}
 
 /**
  * Whether the word begins a part that writes. In PostgreSQL a column may be called `delete`, so the word that

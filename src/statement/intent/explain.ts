@@ -28,17 +28,8 @@ export function readExplain(
       because: "explains a statement prepared on its connection",
     };
   }
-  const changes = /^(?:insert|replace|update|delete|merge)$/.test(verb);
-  if (!runs && rules.dialect === "mysql") {
-    // To plan, MySQL may run a subquery of FROM and the functions in it (manual, 15.8.2).
-    return changes ? planned : { ...planned, ...inspect(explained, rules).finding };
-  }
-  if (!runs && (changes || /^(?:select|values|table|with)?$/.test(verb))) {
-    const { finding } = inspect(explained, rules);
-    // PostgreSQL runs nothing, but it prepares for the new table of INTO, and a standby refuses that with
-    // 25006.
-    return finding.intent === "ddl" ? { ...planned, ...finding } : planned;
-  }
+  const unexecuted = runs ? undefined : readPlanning(explained, rules, planned);
+  if (unexecuted !== undefined) return unexecuted;
   // An EXPLAIN cannot explain another one. Refusing it here also limits the nesting.
   const inner: StatementFinding = verb === "explain" || verb === "describe" || verb === "desc"
     ? { ...planned, intent: "unknown", because: "explains itself", leavesState: true }
@@ -48,6 +39,24 @@ export function readExplain(
     leavesState: inner.leavesState && (runs || verb !== "create" && verb !== "declare"),
     because: `EXPLAIN ANALYZE: ${inner.because}`,
   };
+}
+
+/** What it does to plan a statement without running it. `undefined`: the EXPLAIN counts as the statement itself. */
+function readPlanning(
+  explained: Span,
+  rules: Rules,
+  planned: StatementFinding,
+): StatementFinding | undefined {
+  const verb = wordAt(explained, explained.from);
+  const changes = /^(?:insert|replace|update|delete|merge)$/.test(verb);
+  if (rules.dialect === "mysql") {
+    // To plan, MySQL may run a subquery of FROM and the functions in it (manual, 15.8.2).
+    return changes ? planned : { ...planned, ...inspect(explained, rules).finding };
+  }
+  if (!changes && !/^(?:select|values|table|with)?$/.test(verb)) return undefined;
+  const { finding } = inspect(explained, rules);
+  // PostgreSQL runs nothing, but it prepares for the new table of INTO, and a standby refuses that with 25006.
+  return finding.intent === "ddl" ? { ...planned, ...finding } : planned;
 }
 
 interface Options {

@@ -96,7 +96,6 @@ function withEvaluated(own: StatementFinding, span: Span, rules: Rules): Stateme
 /** Corrects what the first word says by the words that follow. */
 function withClauses(reading: StatementFinding, span: Span, rules: Rules): StatementFinding {
   const next = wordAt(span, span.from + 1);
-  const third = wordAt(span, span.from + 2);
   switch (wordAt(span, span.from)) {
     case "declare":
       // A cursor ends with its transaction, unless it is declared WITH HOLD.
@@ -111,19 +110,21 @@ function withClauses(reading: StatementFinding, span: Span, rules: Rules): State
     case "drop":
       return next === "prepare" ? { ...reading, intent: "session", queryType: "session" } : reading;
     case "set":
-      // `set local.name = …` sets a variable of the application.
-      if (
-        rules.dialect === "mysql" ||
-        isMark(span.tokens[span.from + (next === "session" ? 3 : 2)], ".")
-      ) return reading;
-      if (next === "local") {
-        return { ...reading, leavesState: false, because: "sets for a transaction" };
-      }
-      return next === "constraints" || next === "transaction" ||
-          next === "session" && third === "transaction"
-        ? TRANSACTION
-        : reading;
+      return rules.dialect === "mysql" ? reading : withScopeOfSet(reading, span);
     default:
       return reading;
   }
+}
+
+/** Corrects the finding for a PostgreSQL SET that ends with its transaction. */
+function withScopeOfSet(reading: StatementFinding, span: Span): StatementFinding {
+  const next = wordAt(span, span.from + 1);
+  // `set local.name = …` sets a variable of the application.
+  if (isMark(span.tokens[span.from + (next === "session" ? 3 : 2)], ".")) return reading;
+  if (next === "local") {
+    return { ...reading, leavesState: false, because: "sets for a transaction" };
+  }
+  const isOfTransaction = next === "constraints" || next === "transaction" ||
+    next === "session" && wordAt(span, span.from + 2) === "transaction";
+  return isOfTransaction ? TRANSACTION : reading;
 }

@@ -23,35 +23,46 @@ export function readChanges(span: Span, text: string): readonly SessionChange[] 
   const { tokens, from, to } = span;
   const step = stepOf(span, "postgres");
   if (step === "ends" || step === "chains") return [{ kind: "end" }];
-  const verb = wordAt(span, from), next = wordAt(span, from + 1);
+  const verb = wordAt(span, from);
   switch (verb) {
     case "set":
     case "reset":
       return [readSet(span, text, verb === "reset")];
     case "discard":
-      if (next.startsWith("temp")) return [{ ...setToUnknown("temp"), value: null }];
-      return next === "all" ? [{ kind: verb }] : [];
+      return readDiscard(wordAt(span, from + 1));
     case "savepoint":
       return [{ kind: verb }];
     case "rollback":
       return step === "none" ? [] : [{ kind: "rollback to" }];
     case "create":
     case "alter":
-    case "drop": {
-      // An index changes no parameter or column type, and the server replans statements by itself.
-      if (next === "index" || next === "unique") return [];
-      const own: SessionChange = hasTemporaryKeyword(span, from + (next === "or" ? 3 : 1))
-        ? setToUnknown("temp", endsWithTransaction(span))
-        : { kind: "ddl" };
-      // The server restores the settings after the query of a materialized view.
-      const maySet = next !== "materialized" && evaluatedIn(span).from < to;
-      return maySet ? [own, ...readCalls(span, text)] : [own];
-    }
+    case "drop":
+      return readDefinition(span, text);
     case "do":
       return changesOfCode(text.slice(tokens[from]?.start, tokens[to]?.start));
     default:
       return writesSettings(span) ? [setToUnknown(undefined)] : readCalls(span, text);
   }
+}
+
+/** `next` is the word after DISCARD. */
+function readDiscard(next: string): readonly SessionChange[] {
+  if (next.startsWith("temp")) return [{ ...setToUnknown("temp"), value: null }];
+  return next === "all" ? [{ kind: "discard" }] : [];
+}
+
+/** Reads a CREATE, ALTER or DROP. */
+function readDefinition(span: Span, text: string): readonly SessionChange[] {
+  const { from, to } = span;
+  const next = wordAt(span, from + 1);
+  // An index changes no parameter or column type, and the server replans statements by itself.
+  if (next === "index" || next === "unique") return [];
+  const own: SessionChange = hasTemporaryKeyword(span, from + (next === "or" ? 3 : 1))
+    ? setToUnknown("temp", endsWithTransaction(span))
+    : { kind: "ddl" };
+  // The server restores the settings after the query of a materialized view.
+  const maySet = next !== "materialized" && evaluatedIn(span).from < to;
+  return maySet ? [own, ...readCalls(span, text)] : [own];
 }
 
 /** The settings that have a syntax of their own. */
@@ -64,27 +75,59 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ["names", "client_encoding"],
 ]);
 
+/** The setting that the two keywords at this position name, as TIME ZONE does. */
+function settingOfPair(span: Span, at: number): string | undefined {
+  return KEYWORDS.get(`${wordAt(span, at)} ${wordAt(span, at + 1)}`);
+}
+
+/** The scope after SET or RESET, if the statement has one. */
+function scopeOf(span: Span): "local" | "session" | undefined {
+  const at = span.from + 1;
+  // `set local.name = …` sets a variable of the application.
+  if (isMark(span.tokens[at + 1], ".") || settingOfPair(span, at)) return undefined;
+  const word = wordAt(span, at);
+  return word === "local" || word === "session" ? word : undefined;
+}
+
+/** The setting that a SET or RESET names. */
+interface Target {
+  readonly name: string;
+  /** `assignment`: TO or = follows the name. `keyword`: the setting has a syntax of its own. */
+  readonly form: "assignment" | "keyword" | "other";
+  readonly valueAt: number;
+}
+
+function readTarget(span: Span, first: number, isReset: boolean): Target {
+  const { tokens } = span;
+  let end = first + 1;
+  while (isMark(tokens[end], ".")) end += 2;
+  const name = tokens.slice(first, end).map((token) => token.text).join("").toLowerCase();
+  if (!isReset && /^(?:to|=)$/.test(tokens[end]?.text ?? "")) {
+    return { name, form: "assignment", valueAt: end + 1 };
+  }
+  const ofPair = settingOfPair(span, first);
+  const keyword = ofPair ?? KEYWORDS.get(name);
+  return {
+    name: keyword ?? name,
+    form: keyword ? "keyword" : "other",
+    valueAt: ofPair ? end + 1 : end,
+  };
+}
+
 function readSet(span: Span, text: string, isReset: boolean): SessionChange {
   const { tokens, from, to } = span;
-  const pairAt = (at: number) => KEYWORDS.get(`${wordAt(span, at)} ${wordAt(span, at + 1)}`);
-  // `set local.name = …` sets a variable of the application.
-  const scope = isMark(tokens[from + 2], ".") || pairAt(from + 1) ? "" : wordAt(span, from + 1);
-  const first = from + (scope === "local" || scope === "session" ? 2 : 1);
-  let at = first + 1;
-  while (isMark(tokens[at], ".")) at += 2;
-  const name = tokens.slice(first, at).map((token) => token.text).join("").toLowerCase();
-  const keyword = pairAt(first) ?? KEYWORDS.get(name);
-  const assigns = !isReset && /^(?:to|=)$/.test(tokens[at]?.text ?? "");
-  if (assigns || pairAt(first)) at++;
-  const value = text.slice(tokens[at]?.start, tokens[to - 1]?.end);
-  const resets = isReset || /^default$/i.test(value) && (assigns || name !== "role");
+  const scope = scopeOf(span);
+  const first = from + (scope === undefined ? 1 : 2);
+  const { name, form, valueAt } = readTarget(span, first, isReset);
+  const value = text.slice(tokens[valueAt]?.start, tokens[to - 1]?.end);
+  const resets = isReset || /^default$/i.test(value) && (form === "assignment" || name !== "role");
   const isPlain = isReset
-    ? at === to && first === from + 1
-    : scope !== "local" && (assigns || keyword);
+    ? valueAt === to && scope === undefined
+    : scope !== "local" && form !== "other";
   return {
     kind: "set",
-    name: (assigns ? name : keyword ?? name) || undefined,
-    value: resets ? null : ["set", wordAt(span, at) === "from" ? undefined : value],
+    name: name === "" ? undefined : name,
+    value: resets ? null : ["set", wordAt(span, valueAt) === "from" ? undefined : value],
     isLocal: String(scope === "local"),
     scopeAt: isPlain ? tokens[first]?.start : undefined,
   };

@@ -30,9 +30,7 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
   const isMysql = dialect === "mysql";
   switch (word) {
     case "set":
-      if (isMysql) return readMysqlSet(span);
-      if (next === "constraints" || next === "transaction") return CONTROLS;
-      return leaves("setting", next === "local" ? "SET LOCAL" : "SET");
+      return isMysql ? readMysqlSet(span) : readPostgresSet(next);
     case "listen":
       return isMysql ? WORKS : leaves("listen", "LISTEN");
     case "prepare":
@@ -51,24 +49,39 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
     case "get":
       return leaves("variable", "GET DIAGNOSTICS");
     case "declare":
-      return isHeld(span)
-        ? leaves("cursor", "DECLARE … WITH HOLD", mayWrite(queryIn(span), dialect))
-        : WORKS;
+      return readDeclare(span, dialect);
     case "create":
-      return createsTemporary(span)
-        ? leaves("temporary", "CREATE TEMPORARY …", mayWrite(queryIn(span), dialect))
-        : WORKS;
+      return readCreate(span, dialect);
     case "show":
-      return isMysql && readsWarnings(span)
-        ? { reads: "warnings", by: `SHOW ${next.toUpperCase()}`, works: true }
-        : WORKS;
+      return isMysql ? readMysqlShow(span) : WORKS;
     default:
       if (/^(?:begin|start|commit|end|savepoint|release)$/.test(word)) return CONTROLS;
-      return /^(?:select|values|with|insert|update|delete|merge|replace)$/.test(word) ||
-          isMark(span.tokens[span.from], "(")
-        ? readQuery(span, text, dialect)
-        : WORKS;
+      return isQuery(span) ? readQuery(span, text, dialect) : WORKS;
   }
+}
+
+function isQuery(span: Span): boolean {
+  return /^(?:select|values|with|insert|update|delete|merge|replace)$/.test(
+    wordAt(span, span.from),
+  ) || isMark(span.tokens[span.from], "(");
+}
+
+/** `next` is the word after SET. */
+function readPostgresSet(next: string): SessionUse {
+  if (next === "constraints" || next === "transaction") return CONTROLS;
+  return leaves("setting", next === "local" ? "SET LOCAL" : "SET");
+}
+
+function readDeclare(span: Span, dialect: Dialect): SessionUse {
+  return isHeld(span)
+    ? leaves("cursor", "DECLARE … WITH HOLD", mayWrite(queryIn(span), dialect))
+    : WORKS;
+}
+
+function readCreate(span: Span, dialect: Dialect): SessionUse {
+  return createsTemporary(span)
+    ? leaves("temporary", "CREATE TEMPORARY …", mayWrite(queryIn(span), dialect))
+    : WORKS;
 }
 
 function leaves(state: SessionState, by: string, works = false): SessionUse {
@@ -84,10 +97,13 @@ function holdsTables(span: Span): boolean {
   return hasWord(span, "with") && hasWord(span, "lock") || hasWord(span, "export");
 }
 
-function readsWarnings(span: Span): boolean {
+function readMysqlShow(span: Span): SessionUse {
   const first = wordAt(span, span.from + 1);
-  return /^(?:warnings|errors|profiles?)$/.test(first) ||
+  const readsWarnings = /^(?:warnings|errors|profiles?)$/.test(first) ||
     first === "count" && /^(?:warnings|errors)$/.test(wordAt(span, span.to - 1));
+  return readsWarnings
+    ? { reads: "warnings", by: `SHOW ${first.toUpperCase()}`, works: true }
+    : WORKS;
 }
 
 const UNLOCKS = /^(?:pg_advisory_unlock(?:_shared|_all)?|release_lock|release_all_locks)$/;
@@ -111,6 +127,11 @@ const ADVANCES = /^(?:nextval|setval)$/;
 interface Found {
   readonly dialect: Dialect;
   readonly text: string;
+  /** The names that its WITH defines. */
+  readonly made: ReadonlyMap<string, boolean>;
+  /** The positions of the sources of FROM and JOIN. */
+  readonly sources: Set<number>;
+  /** The first function that takes a lock. */
   lock: string;
   /** The position after the arguments of the last lock. */
   lockEnd: number;
@@ -131,6 +152,8 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
   const found: Found = {
     dialect,
     text,
+    made: withNames(span),
+    sources: new Set(),
     lock: "",
     lockEnd: 0,
     isLarger: false,
@@ -141,32 +164,47 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     others: false,
     makes: false,
   };
-  const made = withNames(span);
-  const sources = new Set<number>();
   const lists = [false];
   for (let at = span.from; at < span.to; at++) {
-    const word = wordAt(span, at);
-    if (precedesSource(span, at, lists)) {
-      sources.add(at + 1);
-      if (namesTable(span, at + 1, made)) noteWork(found, at);
-    }
-    if (word === "from" || word === "join") {
-      found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
-    } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
-    else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") {
-      noteWork(found, at);
-    } else if (word === "returning") found.makes = true;
-    else if (word === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
+    if (wordAt(span, at) === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
       return leaves("temporary", "SELECT INTO TEMPORARY", mayWrite(span, dialect));
     }
+    if (precedesSource(span, at, lists)) {
+      found.sources.add(at + 1);
+      if (namesTable(span, at + 1, found.made)) noteWork(found, at);
+    }
+    noteKeyword(span, at, found);
     if (isMark(span.tokens[at + 1], "(") && isName(span.tokens[at])) {
-      if (isWord(span.tokens[at], "current_setting")) {
-        found.others ||= found.settings.has(argumentOf(span, at, text));
-      }
-      if (isWord(span.tokens[at], "set_config")) found.settings.add(argumentOf(span, at, text));
-      at = readCall(span, at, found, sources.has(at));
+      noteSettingName(span, at, found);
+      at = readCall(span, at, found);
     }
   }
+  return useOf(span, found);
+}
+
+/** Records a keyword by which the query reads rows, writes or returns them. */
+function noteKeyword(span: Span, at: number, found: Found): void {
+  const word = wordAt(span, at);
+  if (word === "from" || word === "join") {
+    found.isLarger ||= at >= found.lockEnd && found.made.has(span.tokens[at + 1]?.text ?? "");
+  } else if (word === "where") found.isLarger ||= at >= found.lockEnd && found.sources.size > 0;
+  else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") {
+    noteWork(found, at);
+  } else if (word === "returning") found.makes = true;
+}
+
+/** Records which settings the query changes, and whether it reads one of them afterwards. */
+function noteSettingName(span: Span, at: number, found: Found): void {
+  const { settings, text } = found;
+  if (isWord(span.tokens[at], "current_setting")) {
+    found.others ||= settings.has(argumentOf(span, at, text));
+  }
+  if (isWord(span.tokens[at], "set_config")) settings.add(argumentOf(span, at, text));
+}
+
+/** The use that counts: a lock comes first, then state that the query reads, then state that it sets. */
+function useOf(span: Span, found: Found): SessionUse {
+  const { dialect, text, sources } = found;
   if (found.lock !== "" && !found.unlocks) {
     return leaves("lock", `${found.lock}()`, found.isLarger || callsSource(span, sources, dialect));
   }
@@ -217,7 +255,7 @@ const LIST_ENDS =
   /^(?:where|group|order|having|limit|offset|fetch|for|union|except|intersect|window|returning|set)$/;
 
 /** Records the effect of a function call. Returns the position to continue at. */
-function readCall(span: Span, at: number, found: Found, isSource: boolean): number {
+function readCall(span: Span, at: number, found: Found): number {
   const token = span.tokens[at];
   const name = token?.text.toLowerCase() ?? "";
   if (isMark(span.tokens[at - 1], ".") && span.tokens[at - 2]?.text !== "pg_catalog") {
@@ -225,7 +263,6 @@ function readCall(span: Span, at: number, found: Found, isSource: boolean): numb
     return at;
   }
   const state = ALSO_ANSWERS.test(name) ? undefined : stateOf(name, found.dialect);
-  const memory = MEMORY.get(name);
   if (state === "setting" || state === "other") {
     found.sets ??= leaves(state, `${name}()`);
     // The arguments of the call do not use the setting.
@@ -233,20 +270,33 @@ function readCall(span: Span, at: number, found: Found, isSource: boolean): numb
     found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
     return end - 1;
   }
-  if (state === "lock") {
-    found.lock ||= name;
-    if (at >= found.lockEnd) found.lockEnd = afterParenthesis(span, at + 1);
-  } else if (UNLOCKS.test(name)) found.unlocks = true;
-  else if (state === "slot") {
-    if (isTemporarySlot(span, at, found.text)) found.sets ??= leaves("other", `${name}()`);
-  } else if (memory !== undefined && !found.makes) {
+  if (state === "lock") noteLock(span, at, found, name);
+  else if (UNLOCKS.test(name)) found.unlocks = true;
+  else if (state !== "slot") noteOtherCall(span, at, found, name);
+  else if (isTemporarySlot(span, at, found.text)) found.sets ??= leaves("other", `${name}()`);
+  return at;
+}
+
+function noteLock(span: Span, at: number, found: Found, name: string): void {
+  found.lock ||= name;
+  if (at >= found.lockEnd) found.lockEnd = afterParenthesis(span, at + 1);
+}
+
+/** Records a call that leaves no setting, lock or slot. It may read what the session remembers, or advance a sequence. */
+function noteOtherCall(span: Span, at: number, found: Found, name: string): void {
+  const memory = MEMORY.get(name);
+  if (memory !== undefined && !found.makes) {
     // MySQL's last_insert_id(id) sets the value that it returns.
     if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;
     else found.reads ??= { reads: memory, by: `${name}()`, works: true };
-  } else if (ADVANCES.test(name)) found.makes = found.others = found.isLarger = true;
-  else if (BESIDE_LOCK.test(name)) found.others = true;
-  else if (!isSource && name !== "current_setting" && !isNoCall(span, at)) noteWork(found, at);
-  return at;
+  } else if (ADVANCES.test(name)) {
+    found.makes = true;
+    found.others = true;
+    found.isLarger = true;
+  } else if (BESIDE_LOCK.test(name)) found.others = true;
+  else if (!found.sources.has(at) && name !== "current_setting" && !isNoCall(span, at)) {
+    noteWork(found, at);
+  }
 }
 
 /** Whether the name is no function call but a keyword, a type, or an alias with its columns. */
