@@ -84,7 +84,8 @@ export class Holdfast implements AsyncDisposable {
     this.sql = this.sql.bind(this);
     this.#source = sourceOfClient(client);
     this.#root = new Session(this.#source, has, NO_OPTIONS);
-    this.#scoped = client.currentSession = new CurrentSession<Session>(client.runtime);
+    this.#scoped = new CurrentSession<Session>(client.runtime);
+    client.currentSession = this.#scoped;
     this.#scoped.hasWarned = client.settings.warnings === false;
     this.#opener = new SessionOpener(this.#root, has, this.#scoped);
   }

@@ -119,12 +119,18 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   startIn(tx: Transaction): Promise<RowList<T>> {
     const owner = tx.statementOwner, connection = this.#ranOn?.connection;
     const hasRunInAnother = connection !== undefined && connection !== owner.connection;
-    if (this.#rows === undefined || hasRunInAnother) return this.#rows = this.#run(tx);
+    if (this.#rows === undefined || hasRunInAnother) {
+      this.#rows = this.#run(tx);
+      return this.#rows;
+    }
     return this.#keptFor(owner, this.#rows);
   }
 
   #result(): Promise<RowList<T>> {
-    if (this.#rows === undefined) return this.#rows = this.#run(this.#handle);
+    if (this.#rows === undefined) {
+      this.#rows = this.#run(this.#handle);
+      return this.#rows;
+    }
     if (!isClient(this.#handle)) return this.#rows;
     const { defaults, statementOwner: owner } = this.#handle.current();
     const refusal = owner.client.settings.tenantRefusal?.(defaults);

@@ -21,7 +21,8 @@ export class AbortListeners {
   add(signal: AbortSignal, one: Abortable): void {
     let listener = this.#bySignal.get(signal);
     if (listener === undefined) {
-      this.#bySignal.set(signal, listener = new Listener());
+      listener = new Listener();
+      this.#bySignal.set(signal, listener);
       signal.addEventListener("abort", listener.onAbort);
     }
     listener.add(one);

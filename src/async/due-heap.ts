@@ -21,7 +21,8 @@ export class DueHeap<T extends Due> {
   }
 
   add(item: T): void {
-    item.turn = this.#turns++;
+    item.turn = this.#turns;
+    this.#turns++;
     this.#settle(item, this.#items.length);
   }
 
@@ -41,10 +42,16 @@ export class DueHeap<T extends Due> {
       const right = items[2 * place + 2];
       const child = isBefore(right, left) ? right : left;
       const other = isBefore(item, parent) ? parent : isBefore(child, item) ? child : undefined;
-      const next = other?.place;
-      (items[place] = other ?? item).place = place;
-      if (next === undefined) return;
-      items[place = next] = item;
+      if (other === undefined) {
+        items[place] = item;
+        item.place = place;
+        return;
+      }
+      const next = other.place;
+      items[place] = other;
+      other.place = place;
+      items[next] = item;
+      place = next;
     }
   }
 }

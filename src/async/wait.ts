@@ -92,10 +92,14 @@ export function withTimeout<T>(
   discard?: (value: T) => void,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const end = beginWait(bound, (how) => how === "done" || reject(failure(how)));
+    const end = beginWait(bound, (how) => {
+      if (how !== "done") reject(failure(how));
+    });
     work.then(
       (value) => end("done") ? resolve(value) : discard?.(value),
-      (reason: Error) => end("done") && reject(reason),
+      (reason: Error) => {
+        if (end("done")) reject(reason);
+      },
     );
   });
 }

@@ -65,7 +65,8 @@ export class Bookmarks {
 
   /** Throws a `BookmarkError` for a bookmark that is invalid whatever the database says. */
   constructor(source: ScopeSource, handed: HandedBookmark | undefined) {
-    const { client } = this.#source = source;
+    this.#source = source;
+    const { client } = source;
     this.own = new OwnWrites(client, () => source.current());
     const { signer } = client.runtime;
     this.#signers = client.settings.session.bookmarkSecrets.map((secret) => {
@@ -74,7 +75,8 @@ export class Bookmarks {
         "session.bookmarkSecret needs a runtime that can sign: it has no signer",
       );
     });
-    this.#given = this.#handed = handed;
+    this.#given = handed;
+    this.#handed = handed;
     if (handed === undefined) return;
     const isSigned = handed.signature !== undefined;
     if (isSigned !== (this.#signers.length > 0)) {
@@ -88,7 +90,10 @@ export class Bookmarks {
   /** Takes the caller's bookmark of a session that has made no call. `false`: these have another one already. */
   adopt(other: Bookmarks): boolean {
     if (other.#given === undefined || other.#given.text === this.#issued) return true;
-    if (this.#given === undefined) this.#given = this.#handed = other.#given;
+    if (this.#given === undefined) {
+      this.#given = other.#given;
+      this.#handed = other.#given;
+    }
     return other.#given.text === this.#given.text;
   }
 
@@ -152,7 +157,8 @@ export class Bookmarks {
       }
     }
     if (this.#unchecked) this.#unchecked.check = undefined;
-    this.#handed = this.#unchecked = undefined;
+    this.#handed = undefined;
+    this.#unchecked = undefined;
   }
 
   /** Makes a call, with the time that the check has left it. One that carries the bookmark has it checked on its way. */

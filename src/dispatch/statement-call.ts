@@ -58,6 +58,6 @@ export function readStatement(
   };
   if (token === undefined) return call;
   // A raw result that may be stored holds only texts.
-  const stored = call.options && { ...call.options, mayDecode: undefined };
+  const stored = call.options ? { ...call.options, mayDecode: undefined } : undefined;
   return { ...call, options: stored, token, fragment };
 }

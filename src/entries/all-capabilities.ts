@@ -174,7 +174,9 @@ export const sharing: Sharing = {
   releaseHere,
   state(client) {
     const { store } = client.settings.sharing;
-    return { sharedState: store && createSharedState(withServerNames(client, store), sync) };
+    return {
+      sharedState: store ? createSharedState(withServerNames(client, store), sync) : undefined,
+    };
   },
   callHooks: ({ sharedState }) =>
     sharedState === undefined ? {} : {
@@ -194,7 +196,9 @@ export const sharing: Sharing = {
   afterProbes: syncIfDue,
   dueAt: ({ sharedState, runtime }) =>
     sharedState === undefined || runtime.coordinates === true ? Infinity : sharedState.dueAt,
-  stats: ({ sharedState }, now) => ({ sharing: sharedState && sharingStats(sharedState, now) }),
+  stats: ({ sharedState }, now) => ({
+    sharing: sharedState ? sharingStats(sharedState, now) : undefined,
+  }),
   closing(client) {
     client.sharedState?.timer?.cancel();
     return returnLease(client);

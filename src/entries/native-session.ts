@@ -271,7 +271,7 @@ export class NativeSession {
   /** Opens one more connection to the primary if there are fewer than `size`. Never rejects. */
   growTowards(size: number): Promise<void> | undefined {
     const primary = this.#primary;
-    return primary && this.#parts.scope.poolOf(primary).growTowards(size);
+    return primary ? this.#parts.scope.poolOf(primary).growTowards(size) : undefined;
   }
 
   /** Whether the primary's idle connection may have died while the process was frozen: `reserve` validates it. */

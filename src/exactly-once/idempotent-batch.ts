@@ -81,7 +81,7 @@ function runCounted(
   call: BatchCall,
 ): Promise<Result[]> {
   const { client } = scope;
-  const options = call.options && { ...call.options, limit: undefined };
+  const options = call.options ? { ...call.options, limit: undefined } : undefined;
   const revive = (counts: string, answer?: Result): Result[] => {
     const [, ...numbers] = counts.split(" ").map(Number);
     return statements.map(({ plan }, index) => commandResult(plan, numbers[index] ?? 0, answer));

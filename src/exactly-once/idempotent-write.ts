@@ -70,8 +70,9 @@ export function markedOf(
   { dialect, tokenTexts }: ExactlyOnceClient,
   plan: Plan,
 ): Marked | undefined {
-  plan.marked ??= (dialect === "postgres" && markWith(plan.placeholders, tokenTexts().table)) ||
-    "never";
+  plan.marked ??= dialect === "postgres"
+    ? markWith(plan.placeholders, tokenTexts().table) ?? "never"
+    : "never";
   return plan.marked === "never" ? undefined : plan.marked;
 }
 
@@ -143,7 +144,7 @@ async function inOneStatement<R>(
     try {
       answer = await query<unknown>(scope, {
         ...call,
-        options: call.options && { ...call.options, limit: undefined },
+        options: call.options ? { ...call.options, limit: undefined } : undefined,
         text,
         params,
         intent: "write",

@@ -91,12 +91,13 @@ export class ListeningConnection {
           : unsupported(connector);
       }
       const opened = new ListeningConnection(scope, place, endpoint, connection);
-      const isOwn = connection.hasOwnSession &&
-        await withTimeout(
+      const isOwn = connection.hasOwnSession
+        ? await withTimeout(
           connection.hasOwnSession(),
           { ...bound, limitMs: 2 * bound.limitMs },
           silent,
-        );
+        )
+        : undefined;
       if (isOwn === false) throw needsDirectUrl(endpoint, true);
       // A `directUrl` may lead to a pooler too. What its test finds does not hold for the endpoint.
       const tested = connector === endpoint.connector ? endpoint : { ...endpoint, connector };
@@ -163,7 +164,8 @@ export class ListeningConnection {
   }
 
   destroy(): void {
-    this.#connection.onNotification = this.#connection.onLost = undefined;
+    this.#connection.onNotification = undefined;
+    this.#connection.onLost = undefined;
     this.#connection.destroy();
   }
 
@@ -193,7 +195,9 @@ export class ListeningConnection {
     while (await wait(this.#place, undefined, limitMs, answer) === "late" && this.#firstReport) {
       this.check();
       if (endpoints.size > 1) scope.keep(searchPrimary(scope));
-      const asked = requestCheck(scope, this.endpoint).then((found) => found.alive && found.report);
+      const asked = requestCheck(scope, this.endpoint).then((found) =>
+        found.alive ? found.report : undefined
+      );
       if (await Promise.race([asked, answer])) break;
       limitMs = timeoutMs;
     }

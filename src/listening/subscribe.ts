@@ -22,7 +22,8 @@ export async function subscribe(
   const aborted = (): AbortedError =>
     new AbortedError("The signal fired before the database listened", { cause: signal?.reason });
   if (signal?.aborted === true) throw aborted();
-  const subscriptions = scope.subscriptions ??= new Subscriptions(scope);
+  scope.subscriptions ??= new Subscriptions(scope);
+  const { subscriptions } = scope;
   const subscriber = new Subscriber(channel, listener, options);
   const abort = (): void => void subscriptions.remove(subscriber, aborted());
   signal?.addEventListener("abort", abort);

@@ -89,7 +89,9 @@ export class Subscriptions implements SubscriptionSet {
     // In Workers an event may come from another request, which must not resolve a promise of this one.
     const stops = !this.runtime.persistentIO ? [] : [
       bus.on("role", () => this.#wake?.()),
-      bus.on("health", ({ to }) => to === "alive" && this.#wake?.()),
+      bus.on("health", ({ to }) => {
+        if (to === "alive") this.#wake?.();
+      }),
     ];
     while (!this.over) {
       await this.#connectAndServe();
@@ -121,7 +123,8 @@ export class Subscriptions implements SubscriptionSet {
       this.#failures++;
       if (this.over) return;
       this.#foundWaking ||= showsWaking(thrown, endpoint);
-      this.#fail(this.#subscribers(), this.lastError = listenError(thrown, endpoint));
+      this.lastError = listenError(thrown, endpoint);
+      this.#fail(this.#subscribers(), this.lastError);
     }
   }
 

@@ -85,5 +85,5 @@ export function continues(next: History, last: History): boolean {
 /** The latest history that the next primary does not continue. */
 export function formerHistory(last: Decision | undefined, next: History): History | undefined {
   const former = [last, last?.former].find((one) => one !== undefined && !continues(next, one));
-  return former && { system: former.system, generation: former.generation };
+  return former ? { system: former.system, generation: former.generation } : undefined;
 }

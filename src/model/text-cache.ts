@@ -44,8 +44,12 @@ export class TextCache<V> {
     if (text.length > MAX_CACHED_TEXT) return;
     const { size } = this.#newer;
     if (this.#newer.set(text, value).size === size) return;
-    if (text.length >= LONG_TEXT) (this.#byLength ??= new Map()).set(text.length, text);
-    if ((this.#weight += weightOf(text)) <= this.#maxWeight) return;
+    if (text.length >= LONG_TEXT) {
+      this.#byLength ??= new Map();
+      this.#byLength.set(text.length, text);
+    }
+    this.#weight += weightOf(text);
+    if (this.#weight <= this.#maxWeight) return;
     this.#older = this.#newer;
     this.#newer = new Map();
     this.#byLength = undefined;
@@ -59,7 +63,8 @@ export class TextCache<V> {
 
   clear(): void {
     this.#newer.clear();
-    this.#older = this.#byLength = undefined;
+    this.#older = undefined;
+    this.#byLength = undefined;
     this.#weight = 0;
   }
 }

@@ -86,7 +86,8 @@ export class AlertDelivery<T = AlertChange> implements Deliveries {
     this.#waiting.add({ change, at: this.#clock.now() });
     if (this.isBusy) return;
     this.#startedAt = this.#clock.now();
-    this.running = this.#run(++this.#turn);
+    this.#turn++;
+    this.running = this.#run(this.#turn);
   }
 
   /**
@@ -141,9 +142,9 @@ export class AlertDelivery<T = AlertChange> implements Deliveries {
       // An async function turns a synchronous throw of the sink into a rejection.
       const delivery = async (): Promise<void> =>
         await this.#sink({ ...change, agoMs: this.#clock.now() - at }, controller.signal);
-      void delivery().then(() => undefined, describeFailure).then((why) =>
-        end("done") && resolve(why)
-      );
+      void delivery().then(() => undefined, describeFailure).then((why) => {
+        if (end("done")) resolve(why);
+      });
     });
   }
 }

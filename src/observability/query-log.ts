@@ -85,7 +85,7 @@ export function withQueryLog(
         return;
       }
       const { endpoint } = trace;
-      const attempts = failures + successes || (endpoint === undefined ? 0 : 1);
+      const attempts = Math.max(failures + successes, endpoint === undefined ? 0 : 1);
       for (const { text, params, transfer, isUnlogged } of given) {
         if (isUnlogged || transfer?.kind === "close") continue;
         const start = cut(text, MAX_SHOWN);
@@ -112,7 +112,10 @@ export function withQueryLog(
         // A BEGIN succeeds twice: when it gets its connection, and when it is sent with the next statement.
         if (attempt.outcome || attempt.overtaken) failures++;
         else successes = 1;
-        if (!attempt.overtaken) trace.endpoint = (parent ?? trace).endpoint = attempt.endpoint;
+        if (!attempt.overtaken) {
+          trace.endpoint = attempt.endpoint;
+          if (parent) parent.endpoint = attempt.endpoint;
+        }
         inner?.attempted(attempt);
       },
       end(...failure) {

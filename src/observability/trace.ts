@@ -41,7 +41,8 @@ export function beginTrace(
   tell: () => Described,
   parent: Trace | undefined,
 ): Trace | undefined {
-  return tracer && quietly(() => {
+  if (!tracer) return undefined;
+  return quietly(() => {
     const { call, sources } = tell();
     return tracer(call, parent, sources, runtime);
   });

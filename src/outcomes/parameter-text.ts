@@ -42,10 +42,9 @@ export function findValues(
       const key = value.slice(0, KEY_LENGTH);
       if (key === "" || !searched.includes(key) || seen.has(value)) return;
       seen.add(value);
-      for (
-        let at = -1, end = 0;
-        end < text.length && (at = searched.indexOf(key, at + 1)) >= 0 && at < limit;
-      ) {
+      for (let at = -1, end = 0; end < text.length;) {
+        at = searched.indexOf(key, at + 1);
+        if (at < 0 || at >= limit) break;
         end = compared > MAX_COMPARED && value !== key ? text.length : at + key.length;
         while (end - at < value.length && text[end] === value[end - at]) end++;
         compared += end - at;

@@ -247,12 +247,15 @@ export class ConnectionFactory {
     try {
       const limitMs = host.limits.connectTimeoutMs;
       const asksRole = host.watch.asksRole?.();
-      const onProgress = (): void => void (host.progressAt = clock.now());
+      const onProgress = (): void => {
+        host.progressAt = clock.now();
+      };
       const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
       early?.end();
       permits.connecting--;
-      counts.refusal = counts.fullPause = undefined;
+      counts.refusal = undefined;
+      counts.fullPause = undefined;
       counts.connectMs = clock.now() - askedAt;
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);

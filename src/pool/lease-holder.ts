@@ -93,8 +93,11 @@ export abstract class LeaseHolder {
     const { lease } = this;
     this.setBusy();
     this.#idleTimer?.cancel();
-    this.lease = this.#idleTimer = undefined;
-    this.isTainted = this.needsReset = this.mayHaveSet = false;
+    this.lease = undefined;
+    this.#idleTimer = undefined;
+    this.isTainted = false;
+    this.needsReset = false;
+    this.mayHaveSet = false;
     return lease;
   }
 

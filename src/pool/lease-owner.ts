@@ -71,7 +71,8 @@ export abstract class LeaseOwner implements Owner {
 
   /** `lease` is in use for the owner. Its calls share one listener on their `signal`, which is slow to add. */
   protected own(pool: Pool, lease: Lease, signal: AbortSignal): void {
-    pool.abortListeners.add(this.#signal = signal, this.#listener);
+    this.#signal = signal;
+    pool.abortListeners.add(signal, this.#listener);
     this.pool = pool;
     this.lease = lease;
     lease.owner = this;
@@ -80,7 +81,8 @@ export abstract class LeaseOwner implements Owner {
   protected disown(): void {
     if (this.lease !== undefined) this.lease.owner = undefined;
     if (this.#signal) this.pool?.abortListeners.delete(this.#signal, this.#listener);
-    this.lease = this.pool = undefined;
+    this.lease = undefined;
+    this.pool = undefined;
     this.review();
   }
 

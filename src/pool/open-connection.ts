@@ -61,7 +61,9 @@ export async function openConnection(
       ...(isForCall && { isForCall }),
       ...(onProgress && { onProgress }),
     });
-    connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
+    connecting.catch((thrown) => {
+      if (counts) recordFailedConnect(counts, connector, thrown);
+    });
     return await withTimeout(
       connecting,
       { ...bound, limitMs: timeoutMs + CONNECT_GRACE_MS },

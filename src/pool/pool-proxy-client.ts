@@ -167,7 +167,8 @@ export class PoolProxyClient extends LeaseHolder {
     const { dialect, cancels, terms: { clock, limits, idleTransactionMs } } = this.#proxy;
     this.toldRole = connection.toldRole;
     if (connection.inTransaction !== true) {
-      return void this.reset(dialect, { clock, limitMs: limits.validateTimeoutMs, cancels });
+      void this.reset(dialect, { clock, limitMs: limits.validateTimeoutMs, cancels });
+      return;
     }
     this.setIdle(clock.now() + idleTransactionMs, (isTimeout) => {
       const message = isTimeout
@@ -182,10 +183,17 @@ export class PoolProxyClient extends LeaseHolder {
     const { pool, terms: { clock, acquireTimeoutMs: limitMs } } = this.#proxy;
     let waiter!: Waiter;
     const granted = new Promise<Lease>((resolve, refused) => {
-      waiter = { waitsSince: 0, granted: (lease) => resolve(this.lease = lease), refused };
+      const hold = (lease: Lease): void => {
+        this.lease = lease;
+        resolve(lease);
+      };
+      waiter = { waitsSince: 0, granted: hold, refused };
     });
     const lease = pool.acquire(waiter, clock.now());
-    if (lease !== undefined) return Promise.resolve(this.lease = lease);
+    if (lease !== undefined) {
+      this.lease = lease;
+      return Promise.resolve(lease);
+    }
     return withTimeout(granted, { clock, limitMs, cancels: this.#cancels }, () => {
       pool.forget(waiter);
       if (this.#end !== undefined) return this.#end;

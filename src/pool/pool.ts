@@ -341,7 +341,8 @@ export class Pool implements PoolParts {
   add(connection: Connection, askedAt: number, because: ConnectReason): void {
     const now = this.clock.now();
     const { maxLifetimeMs } = this.limits;
-    const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created++, this.offset);
+    const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created, this.offset);
+    this.counts.created++;
     const lease = createLease(connection, now, lifeMs);
     if (connection.detachSession !== undefined) connection.idleSessions = this.#sessions;
     this.leases.add(lease);
@@ -409,7 +410,10 @@ export class Pool implements PoolParts {
   #place(lease: Lease, now: number): void {
     this.#now = now;
     // A caller may return its connection at once. As nested calls, a few thousand of these would overflow the stack.
-    if (this.#isPlacing) return void this.#unplaced.push(lease);
+    if (this.#isPlacing) {
+      this.#unplaced.push(lease);
+      return;
+    }
     this.#isPlacing = true;
     try {
       for (let next: Lease | undefined = lease; next !== undefined; next = this.#unplaced.pop()) {

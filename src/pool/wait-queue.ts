@@ -214,7 +214,10 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     const delayMs = this.size * takesMs / this.#pool.most;
     const newest = super.at(super.size - 1);
     if (oldest && oldest.startedAt <= this.#leftOverUntil) return;
-    if (delayMs < OVER_RATIO * this.#maxWaitMs) this.#missedMs = this.#maxWaitMs = 0;
+    if (delayMs < OVER_RATIO * this.#maxWaitMs) {
+      this.#missedMs = 0;
+      this.#maxWaitMs = 0;
+    }
     if (this.#missedMs + this.#blocked.size === 0) return this.#reset();
     for (let first = super.at(0); first && newest; first = super.at(0)) {
       // Compared with the newest caller and not with the clock, so that a burst keeps its order.
@@ -239,7 +242,8 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   /** It is overload once there are misses for more than half of the connections. */
   #missed(timeoutMs: number, maxWaitMs: number, now: number): void {
-    if (++this.#misses <= this.#pool.most / 2 || MARGIN_FACTOR * timeoutMs < this.#missedMs) return;
+    this.#misses++;
+    if (this.#misses <= this.#pool.most / 2 || MARGIN_FACTOR * timeoutMs < this.#missedMs) return;
     if (this.#missedMs === 0) this.#overloadedAt = now;
     this.#missedMs = timeoutMs;
     this.#maxWaitMs = maxWaitMs;

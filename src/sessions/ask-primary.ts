@@ -39,9 +39,8 @@ const MAX_PASSED = 8;
 export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
   const { positionQueries } = scope.pending;
   if (positionQueries.underway === undefined) {
-    return positionQueries.underway = ask(scope).finally(() =>
-      positionQueries.underway = undefined
-    );
+    positionQueries.underway = ask(scope).finally(() => positionQueries.underway = undefined);
+    return positionQueries.underway;
   }
   positionQueries.next ??= positionQueries.underway.then(() => {
     positionQueries.next = undefined;
@@ -175,7 +174,11 @@ async function takeLease(
   let waiter!: Waiter;
   let lease: Lease | undefined;
   const answered = new Promise((resolve, refused) => {
-    waiter = { waitsSince: 0, granted: (given) => resolve(lease = given), refused };
+    const granted = (given: Lease): void => {
+      lease = given;
+      resolve(given);
+    };
+    waiter = { waitsSince: 0, granted, refused };
     const idle = pool.acquire(waiter, scope.runtime.clock.now());
     if (idle !== undefined) waiter.granted(idle);
   });

@@ -119,7 +119,10 @@ export class OwnWrites {
     if (!isDoubtful && loneReplica(this.#client.topology) !== undefined) return;
     this.#followCluster();
     this.#written++;
-    if (this.shared) this.#sharedSeen = ++this.shared.count;
+    if (this.shared) {
+      this.shared.count++;
+      this.#sharedSeen = this.shared.count;
+    }
     const { timeline } = this.#history;
     let position = 0;
     for (const { member, positionHistory } of this.#client.endpoints.values()) {
@@ -226,7 +229,8 @@ export class OwnWrites {
     const isLost = isRestored && timeline > 0 &&
       stateOfWrites(last, primary, history.forks) === "lost";
     this.#settled = worse(this.#settled, isLost ? "lost" : "unknown");
-    this.#bookmark = this.#uncovered = undefined;
+    this.#bookmark = undefined;
+    this.#uncovered = undefined;
     this.#earlier.length = 0;
     this.#written++;
     this.#writtenAt = this.#client.runtime.clock.now();
@@ -251,7 +255,10 @@ export class OwnWrites {
   #askSoon(): void {
     const scope = this.#scope();
     if (!scope.isRequest) void this.#updateBookmark(askPrimary);
-    else if (this.#dueIn !== scope) scope.keep(this.#askInPause(this.#dueIn = scope));
+    else if (this.#dueIn !== scope) {
+      this.#dueIn = scope;
+      scope.keep(this.#askInPause(scope));
+    }
   }
 
   async #askInPause(scope: SessionScope): Promise<void> {

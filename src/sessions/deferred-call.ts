@@ -60,7 +60,8 @@ export function deferStatement<T>(
 ): Promise<T> {
   let state: "nested" | "started" | undefined;
   const result: Promise<T> & { [NEST]?: () => SqlFragment } = deferCall(owner.client, () => {
-    if ((state ??= "started") === "started") return start();
+    state ??= "started";
+    if (state === "started") return start();
     throw new UsageError(NESTED, { executed: "unknown" });
   }, (error) => {
     if (caller !== undefined) addFrames(error, caller);
@@ -69,9 +70,8 @@ export function deferStatement<T>(
   if (own === undefined) return result;
   result[NEST] = () => {
     result.catch(() => {});
-    return (state ??= "nested") === "nested"
-      ? new OwnedFragment(own, owner)
-      : withRewrite(own, refuseStarted);
+    state ??= "nested";
+    return state === "nested" ? new OwnedFragment(own, owner) : withRewrite(own, refuseStarted);
   };
   return result;
 }

@@ -53,7 +53,8 @@ export function missingBookmarkCheck(
     if (bookmark.isDropped) operation.laggingReplicas = [];
   });
   // The check has the same limits, and words the error.
-  return checked && { lacks: "bookmark", limitMs, request: () => checked, review: () => checked };
+  if (!checked) return undefined;
+  return { lacks: "bookmark", limitMs, request: () => checked, review: () => checked };
 }
 
 /** Waits until the replica has replayed the call's bookmark. `undefined`: the statement may be sent at once. */
@@ -72,7 +73,9 @@ export function awaitPosition(
     return Promise.reject(behind(endpoint));
   }
   if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return catchUp(lease, check);
-  const sendWithCheck = (): undefined => void (lease.connection.positionCheck = check);
+  const sendWithCheck = (): undefined => {
+    lease.connection.positionCheck = check;
+  };
   // A late replica runs the statement in vain: one that was late last time is asked by itself first.
   const { positions, missedBookmark } = endpoint;
   const wasLate = positions.size === 1 && missedBookmark !== undefined &&

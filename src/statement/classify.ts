@@ -94,15 +94,16 @@ function readTokens(scanned: Scanned, dialect: Dialect, options: ClassifyOptions
   const spans = splitStatements(scanned.tokens, dialect);
   const writing = readList(options.writingFunctions), reading = readList(options.readingFunctions);
   const calls: string[][] = [];
-  const findings = spans.map((span, i) =>
-    readStatement(span, { dialect, writing, reading, calls: calls[i] = [] })
-  );
+  const findings = spans.map((span, i) => {
+    calls[i] = [];
+    return readStatement(span, { dialect, writing, reading, calls: calls[i] });
+  });
   const whole = scanned.complete
     ? findings
     : [notUnderstood("ends inside a string, a quoted name or a comment")];
   const classification = whole.length === 0
     ? EMPTY
-    : { ...whole.reduce(combineStatements), statements: spans.length || 1 };
+    : { ...whole.reduce(combineStatements), statements: Math.max(1, spans.length) };
   return { classification, scanned, spans, findings, calls };
 }
 

@@ -18,7 +18,8 @@ export class Doorkeeper {
   /** For a text that is not in the cache. Beyond the first ones, a text is admitted when it comes again. */
   admits(text: string): boolean {
     if (this.#hashes === undefined && ++this.#admitted <= FREELY_ADMITTED) return true;
-    const hashes = this.#hashes ??= new Int32Array(1 << SLOT_BITS);
+    this.#hashes ??= new Int32Array(1 << SLOT_BITS);
+    const hashes = this.#hashes;
     // FNV-1a, and a multiplication that carries its low bits to the high ones.
     let hash = 0x811c9dc5 | 0;
     for (let at = 0; at < text.length; at++) {

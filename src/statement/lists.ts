@@ -102,7 +102,10 @@ function recordPlaceholders(text: string, start: number, end: number, skipped: S
     else if (code === QUOTE) at = text.indexOf("'", at + 1);
     else if (code === DOLLAR) {
       let number = 0;
-      while (isDigit(text.charCodeAt(at + 1))) number = number * 10 + text.charCodeAt(++at) - 48;
+      while (isDigit(text.charCodeAt(at + 1))) {
+        at++;
+        number = number * 10 + text.charCodeAt(at) - 48;
+      }
       if (number > skipped.highest) skipped.highest = number;
     }
   }

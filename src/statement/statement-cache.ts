@@ -95,7 +95,8 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
 export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   const known = plans[dialect].get(text);
   if (known === undefined) return uncachedPlan(plans, text, dialect);
-  if (known.usesLeft > 0 && --known.usesLeft === 0) known.cost = { ...known.cost };
+  if (known.usesLeft === 1) known.cost = { ...known.cost };
+  if (known.usesLeft > 0) known.usesLeft--;
   return known;
 }
 
@@ -119,8 +120,8 @@ function newPlan(
   const reading = readText(text, dialect, plans);
   const { scanned, classification } = reading;
   const { session, effects, left, leftIfEscaped } = analyseSession(text, reading, dialect);
-  const loss = session && lossOf(session, dialect);
-  const refusal = session && refusalOf(session, dialect);
+  const loss = session ? lossOf(session, dialect) : undefined;
+  const refusal = session ? refusalOf(session, dialect) : undefined;
   const { intent, statements } = classification;
   // A script that mixes transaction control with other statements is classified as unknown.
   const mayControl = intent === "transaction" || intent === "unknown" && statements > 1;
@@ -131,8 +132,9 @@ function newPlan(
     effects,
     left,
     leftIfEscaped,
-    calls: classification.callsUnknown &&
-      (statements === 1 ? reading.calls[0] : reading.calls.flat()),
+    calls: classification.callsUnknown
+      ? (statements === 1 ? reading.calls[0] : reading.calls.flat())
+      : undefined,
     loss,
     refusal,
     control: mayControl ? readTransactionControl(scanned, dialect) : undefined,
@@ -166,7 +168,8 @@ function sharedCost({ costs }: Plans, queryId: number): StatementCost {
   let cost = costs.get(queryId);
   if (cost !== undefined) return cost;
   if (costs.size === MAX_SHARED_COSTS) costs.clear();
-  costs.set(queryId, cost = unknownCost());
+  cost = unknownCost();
+  costs.set(queryId, cost);
   return cost;
 }
 

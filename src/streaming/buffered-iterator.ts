@@ -46,7 +46,8 @@ export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {
   next(): Promise<IteratorResult<T>> {
     if (this.#at < this.#items.length) {
       const value = this.#items[this.#at] as T;
-      this.#items[this.#at++] = undefined;
+      this.#items[this.#at] = undefined;
+      this.#at++;
       this.#activity.idleChecks = 0;
       return Promise.resolve({ value, done: false });
     }
@@ -73,7 +74,8 @@ export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {
     if (this.#activity.isStopped) return true;
     if (this.#readers.length === 0) {
       this.#items.push(value);
-      return (this.#bytes += bytes) < MAX_BUFFERED_BYTES;
+      this.#bytes += bytes;
+      return this.#bytes < MAX_BUFFERED_BYTES;
     }
     this.#readers.shift()?.({ value, done: false });
     this.#activity.awaitApplication();
@@ -89,7 +91,8 @@ export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {
 
   #empty(): void {
     this.#items = [];
-    this.#at = this.#bytes = 0;
+    this.#at = 0;
+    this.#bytes = 0;
     for (const resume of this.#writers.splice(0)) resume();
   }
 

@@ -51,7 +51,9 @@ async function runOnPinned<T>(
 ): Promise<T | undefined> {
   const { owner } = host;
   // A `begin` or `commit` that was not awaited decides whether a transaction is open.
-  const earlier = host.kind === "reserved" && !owner.exclusiveUse && host.owner.flushBegin();
+  const earlier = host.kind === "reserved" && !owner.exclusiveUse
+    ? host.owner.flushBegin()
+    : undefined;
   // A COPY takes the connection before it waits: its source is running already.
   if (earlier && !copy) await earlier;
   refuseConnector(owner.client, plan, owner.endpointId);
@@ -64,7 +66,7 @@ async function runOnPinned<T>(
   };
   if (!isIdle() && !copy) return await work(run);
   let isEnding = false;
-  const use: ExclusiveUse = owner.exclusiveUse = {
+  const use: ExclusiveUse = {
     refusal: IN_STREAM,
     ...copy,
     stop: () => {
@@ -74,6 +76,7 @@ async function runOnPinned<T>(
       );
     },
   };
+  owner.exclusiveUse = use;
   const runAlone: RunInside = (call) => {
     owner.exclusiveUse = undefined;
     const result = run(call);

@@ -50,7 +50,9 @@ export class SqlCursor {
   async fetch(count: number, run: RunText): Promise<Answer> {
     const whole = this.#whole;
     if (!this.isQuery) {
-      return { ...whole, rows: whole.rows.slice(this.#taken, this.#taken += count) };
+      const from = this.#taken;
+      this.#taken += count;
+      return { ...whole, rows: whole.rows.slice(from, this.#taken) };
     }
     const answer = await run(`fetch ${count === Infinity ? "all" : count} from ${this.name}`, []);
     return { ...answer, command: "SELECT" };

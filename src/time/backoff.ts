@@ -26,7 +26,7 @@ export function backoffMs(
   { firstMs, maxMs, multiplier = 2, jitterRatio = 0.5 }: Backoff,
 ): number {
   // The power may overflow, and 0 × Infinity is NaN.
-  const longestMs = Math.min(maxMs, firstMs && firstMs * multiplier ** (failures - 1));
+  const longestMs = Math.min(maxMs, firstMs === 0 ? 0 : firstMs * multiplier ** (failures - 1));
   return longestMs * (1 - jitterRatio) + random * longestMs * jitterRatio;
 }
 

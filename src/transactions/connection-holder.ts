@@ -82,7 +82,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   }
 
   get endpointId(): string | undefined {
-    return this.endpoint && declaredId(this.endpoint.id);
+    return this.endpoint ? declaredId(this.endpoint.id) : undefined;
   }
 
   planOf(call: InsideCall): Plan {

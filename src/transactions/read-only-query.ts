@@ -67,7 +67,7 @@ export async function queryReadOnly(
     run: async (connection) => {
       isSent = true;
       try {
-        return asBatchAnswer(connection.runSteps && await send(connection, request));
+        return asBatchAnswer(connection.runSteps ? await send(connection, request) : undefined);
       } catch (thrown) {
         const failure = asFailure(thrown);
         if (failure.passOn) return asBatchAnswer(failure.passOn);

@@ -475,11 +475,17 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   protected override detach(): Lease | undefined {
     const { connection } = this;
-    if (connection !== undefined) connection.onNotification = connection.onNotice = undefined;
+    if (connection !== undefined) {
+      connection.onNotification = undefined;
+      connection.onNotice = undefined;
+    }
     if (this.#permits !== undefined) countReserved(this.#permits, -1);
     this.#stopWatching?.();
-    this.#permits = this.#stopWatching = this.#dueLoss = undefined;
-    this.#listens = this.#locks = false;
+    this.#permits = undefined;
+    this.#stopWatching = undefined;
+    this.#dueLoss = undefined;
+    this.#listens = false;
+    this.#locks = false;
     return super.detach();
   }
 }

@@ -50,14 +50,16 @@ export function watchLimits(
     ? undefined
     : runtime.clock.background(maxDurationMs, late);
   // In Workers an event of another request must not close this one's connection: the next statement checks the role.
-  const stopListening = runtime.persistentIO && bus.on("role", ({ endpoint: id, to }) => {
-    const isOver = isBarred(to) || onPrimary && to === "replica";
-    if (id === endpoint.id && isOver) end(noLongerPrimary(endpoint), onPrimary);
-  });
+  const stopListening = runtime.persistentIO
+    ? bus.on("role", ({ endpoint: id, to }) => {
+      const isOver = isBarred(to) || onPrimary && to === "replica";
+      if (id === endpoint.id && isOver) end(noLongerPrimary(endpoint), onPrimary);
+    })
+    : undefined;
   return () => {
     cancels.delete(cut);
     if (signal) abortListeners.delete(signal, listener);
     timer?.cancel();
-    if (stopListening) stopListening();
+    stopListening?.();
   };
 }

@@ -41,7 +41,8 @@ export class SavepointStack {
   }
 
   async begin(scope: Scope): Promise<void> {
-    const name = `holdfast_${++this.#count}`;
+    this.#count++;
+    const name = `holdfast_${this.#count}`;
     await this.#send(`savepoint ${name}`);
     this.#frames.push({ scope, name, writers: [] });
   }

@@ -81,7 +81,7 @@ export class Savepoints {
     const scope: Scope = { maker, state: "waiting", isHandleUsed: false };
     const before = this.#lastIn.get(ownerOf(maker));
     this.#lastIn.set(ownerOf(maker), scope);
-    const turn = before && this.#unfinished.get(before);
+    const turn = before ? this.#unfinished.get(before) : undefined;
     let finish = (): void => {};
     this.#unfinished.set(scope, new Promise<void>((resolve) => finish = resolve));
     try {
@@ -199,8 +199,10 @@ export class Savepoints {
   #callerOf(handle: Scope = this.#root): Caller {
     handle.isHandleUsed = true;
     const context = this.#context;
-    const known = context && { handle, scope: context.getStore() ?? this.#root, isGuess: false };
-    return callerOf(handle, known ?? this.#resumed, this.#running);
+    const known = context
+      ? { handle, scope: context.getStore() ?? this.#root, isGuess: false }
+      : this.#resumed;
+    return callerOf(handle, known, this.#running);
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -219,7 +221,8 @@ export class Savepoints {
 
   /** The calls of the next microtasks come from this caller's code. */
   #resume(caller: Caller): void {
-    const resumed = this.#resumed = { ...caller };
+    const resumed = { ...caller };
+    this.#resumed = resumed;
     this.#paused = microtasks().then(() => {
       if (this.#resumed === resumed) this.#resumed = undefined;
     });

@@ -238,9 +238,17 @@ function together(
   const begins = first.control?.leavesOpen === true;
   const { plan } = operations[begins ? 1 : 0] as Operation;
   // The time of several statements must not become the usual time of one of them.
-  const pace = begins && operations.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
+  let { pace } = plan;
+  if (!begins || operations.length !== 2) {
+    plan.paceOfSteps ??= freshPace();
+    pace = plan.paceOfSteps;
+  }
   const { begin } = holder, statement = group[0] as QueuedStatement;
-  const firstCall: Call = holder.callOf(begin ?? statement, timeoutMs, begin && statement.call);
+  const firstCall: Call = holder.callOf(
+    begin ?? statement,
+    timeoutMs,
+    begin ? statement.call : undefined,
+  );
   return prepareOperation(holder.scope, {
     ...firstCall,
     idempotent: operations.every(({ safety }) => safety !== "write"),
@@ -248,8 +256,8 @@ function together(
       statements: operations.map(({ statement }) => statement),
       plan: { ...first, pace },
       request: ahead?.request ?? requestOf(operations),
-      run: ahead && (() => ahead.answer),
-      aheadMs: ahead && holder.client.runtime.clock.now() - ahead.sentAt,
+      run: ahead ? (() => ahead.answer) : undefined,
+      aheadMs: ahead ? holder.client.runtime.clock.now() - ahead.sentAt : undefined,
     },
   });
 }

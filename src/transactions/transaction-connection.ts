@@ -84,7 +84,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */
   open(): Promise<void> {
-    const begin = this.begin = this.#beginStatement();
+    const begin = this.#beginStatement();
+    this.begin = begin;
     if (!runsSteps(this.scope)) return this.#beginAfresh(begin);
     return this.scope.isRequest ? this.#takeAtLogin(begin) : this.#take(begin);
   }
@@ -112,7 +113,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
       await this.#inTraceOf(begin, () => this.take(begin, this.#remainingMs()));
     } finally {
       this.isOpening = false;
-      this.onLogin = this.#loggingIn = undefined;
+      this.onLogin = undefined;
+      this.#loggingIn = undefined;
     }
     if (this.state === "lost") return this.lose();
     if (this.lease === undefined || this.#ahead?.connection === this.connection) return;
@@ -181,10 +183,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   }
 
   #deliver(queue: QueuedStatement[], { results, failed }: JudgedSteps): void {
-    const culprit = failed && queue[failed.at];
+    const culprit = failed ? queue[failed.at] : undefined;
     const answered = queue.splice(0, results.length);
     for (const statement of answered) endStatement(statement);
-    const error = failed && this.#errorOf(culprit, failed.error, failed.isKnown);
+    const error = failed ? this.#errorOf(culprit, failed.error, failed.isKnown) : undefined;
     if (failed !== undefined) endStatement(queue[0], { error });
     results.forEach((result, at) => answered[at]?.onResult?.(result));
     if (failed !== undefined) throw error;
@@ -204,11 +206,12 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     }
     if (this.begin === undefined && this.isReplaced(endpoint)) {
       this.lose();
-      throw this.#lostBy = new UnavailableError(
+      this.#lostBy = new UnavailableError(
         `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: ` +
           "nothing was committed",
         { attempts: 1, endpoint: endpoint.id, kind: "unavailable" },
       );
+      throw this.#lostBy;
     }
     const remainingMs = this.#remainingMs();
     if (remainingMs > 0) return remainingMs;

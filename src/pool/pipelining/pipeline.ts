@@ -127,8 +127,12 @@ export class Pipeline implements PipelineReceiver {
    * statement. One serves all answers that came together: a promise for each would be a sixth of what a call allocates.
    */
   readonly resolve = (outcome: Answer | Failure): void => {
-    if (this.#outcomes !== undefined) return void this.#outcomes.push(outcome);
-    const outcomes = this.#outcomes = [outcome];
+    if (this.#outcomes !== undefined) {
+      this.#outcomes.push(outcome);
+      return;
+    }
+    const outcomes = [outcome];
+    this.#outcomes = outcomes;
     void RESOLVED.then(() => this.#deliver(outcomes));
   };
 
@@ -210,7 +214,8 @@ export class Pipeline implements PipelineReceiver {
   /** Removes and returns the member whose statement has ended. */
   #advance(): PipelineMember | undefined {
     this.checksWithoutAnswer = 0;
-    const member = this.#remove(this.#running++);
+    this.#running++;
+    const member = this.#remove(this.#running - 1);
     if (this.#running < this.depth && this.#members[this.#running] !== undefined) {
       this.#pool.permits.pipelined--;
     }

@@ -86,7 +86,8 @@ export class Pipelines {
 
   /** Begins a pipeline whose first statement was just sent, and adds the calls that wait. */
   begin(pipeline: Pipeline, first: PipelineMember): void {
-    pipeline.mayCoalesce = mayCoalesce(++this.#begun, this.#probation, this.#pool.permits.allowed);
+    this.#begun++;
+    pipeline.mayCoalesce = mayCoalesce(this.#begun, this.#probation, this.#pool.permits.allowed);
     if (pipeline.lane === "read") this.#newestOfReads = pipeline;
     else this.#newestOfWrites = pipeline;
     if (this.#pool.permits.waiting > 0) this.#addWaiting(pipeline);
@@ -174,7 +175,8 @@ export class Pipelines {
     const { roundTripMs, marginMs } = this.delays;
     const usualMs = roundTripMs + this.backlogMs;
     for (const pipeline of this.#watched) {
-      if (!hasStalled(++pipeline.checksWithoutAnswer, usualMs, marginMs)) continue;
+      pipeline.checksWithoutAnswer++;
+      if (!hasStalled(pipeline.checksWithoutAnswer, usualMs, marginMs)) continue;
       pipeline.checksWithoutAnswer = 0;
       this.pauseCoalescing(PROBATION_AFTER_STALL);
       pipeline.stalled();

@@ -43,10 +43,8 @@ export function recordCost(
   pipelines.answeredUpTo = Math.max(pipelines.answeredUpTo, sentAt);
   if (pipeline?.isCoalesced === true && pipeline.answeredAt === undefined) {
     const othersMs = pipeline.costMs - expectedMs(cost);
-    operation.serviceMs = pipeline.firstAnswerMs = Math.max(
-      delays.roundTripMs,
-      serviceMs - othersMs,
-    );
+    pipeline.firstAnswerMs = Math.max(delays.roundTripMs, serviceMs - othersMs);
+    operation.serviceMs = pipeline.firstAnswerMs;
     const lateMs = serviceMs - delays.roundTripMs - pipeline.costMs;
     if (lateMs > LATE_MS + delays.marginMs) pipelines.pauseCoalescing(PROBATION_AFTER_LATE);
     delays.recordJitter(lateMs);

@@ -58,5 +58,6 @@ export function findEffect(
     return { intent: "write", leavesState: false, because, callsUnknown: true };
   }
   const effect = effectOf(name, dialect);
-  return effect && { ...effect, because: `calls ${name}(), which ${effect.because}` };
+  if (!effect) return undefined;
+  return { ...effect, because: `calls ${name}(), which ${effect.because}` };
 }

@@ -68,7 +68,7 @@ function readWrite(
   // The statement's own verb is the reason. Its contents only add the session state that it leaves.
   const grave = finding.intent === "unknown" ? finding : writing(queryType.toUpperCase());
   const leavesState = finding.leavesState || writesSettings(span);
-  const doubt = finding.callsUnknown && { callsUnknown: finding.callsUnknown };
+  const doubt = finding.callsUnknown ? { callsUnknown: finding.callsUnknown } : undefined;
   return { ...grave, ...doubt, leavesState, queryType };
 }
 

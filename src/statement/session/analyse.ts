@@ -68,7 +68,7 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
     session,
     effects,
     left,
-    leftIfEscaped: escaped && analyseSession(text, escaped, dialect).left,
+    leftIfEscaped: escaped ? analyseSession(text, escaped, dialect).left : undefined,
   };
 }
 

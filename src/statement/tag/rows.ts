@@ -99,7 +99,8 @@ function tuplesOf(rows: readonly object[], columns: readonly string[]): SqlFragm
     parts[at] = at === 0 ? "(" : "), (";
     for (const name of columns) {
       const value = ownValue(row, name);
-      values[at++] = value === undefined ? missing : value;
+      values[at] = value === undefined ? missing : value;
+      at++;
     }
   }
   parts[count] = ")";

@@ -53,7 +53,8 @@ export class AnswerDelays {
   }
 
   timerStopped(): void {
-    this.#busySince = this.#timerDueAt = Infinity;
+    this.#busySince = Infinity;
+    this.#timerDueAt = Infinity;
   }
 
   /** For how long an answer that is read now may have waited in its socket, because the event loop was busy. */
