@@ -106,7 +106,8 @@ export class AlertDelivery<T = AlertChange> implements Deliveries {
   }
 
   async #run(turn: number): Promise<void> {
-    // The caller finishes first: a sink may cause the rules to be checked again.
+    // A sink may cause the rules to be checked again, so their running check has to return first. That check is
+    // synchronous, so any await is enough.
     await Promise.resolve();
     for (;;) {
       const alert = this.#waiting.take();

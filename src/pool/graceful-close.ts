@@ -50,7 +50,8 @@ export class GracefulClose {
       end();
     };
     connection.close().then(end, cut);
-    // Over HTTP each call closes a connection, which is done by then and needs no timer.
+    // Over HTTP each call closes a connection, whose promise is settled already and needs no timer. A promise does not
+    // show its state, but if it is settled, `end` runs before this callback.
     void Promise.resolve().then(() => {
       if (!isOver) timer = this.#clock.after(GOODBYE_LIMIT_MS, cut);
     });

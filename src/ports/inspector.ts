@@ -78,9 +78,11 @@ export class Inspector {
   check(path: string, value: unknown, rule: Rule): boolean {
     if (fits(value, rule)) return true;
     let shown = this.#describe(value);
-    // The type alone would not say what is wrong.
-    if (shown === "a number" && rule.range) shown = String(value);
-    if (shown === "a string" && rule.maxLength) shown = `${String(value).length} characters`;
+    if (this.#describe === kindOf) {
+      // The type alone would not say what is wrong.
+      if (typeof value === "number" && rule.range) shown = String(value);
+      if (typeof value === "string" && rule.maxLength) shown = `${value.length} characters`;
+    }
     this.add(path, shown, allowedBy(rule));
     return false;
   }

@@ -16,8 +16,9 @@ export function learnTimelines({ replicationPositions, endpoints, topology }: Se
   const { primary } = replicationPositions.history;
   if (primary === undefined) return;
   const { system, timeline, position, timelineSince = Infinity } = primary;
-  const hasRival = topology.members.some(({ role, said, absence }) =>
-    role === "outdated" && said?.report.role === "primary" && absence === undefined
+  const hasRival = topology.members.some((member) =>
+    member.role === "outdated" && member.said?.report.role === "primary" &&
+    member.absence === undefined
   );
   if (hasRival) return;
   for (const { positions } of endpoints.values()) {

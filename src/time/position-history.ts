@@ -24,8 +24,8 @@ export function withPosition(trail: PositionHistory, value: number, at: number):
   const [latest, kept] = trail;
   if (latest !== undefined && value <= latest.value) return trail;
   // The latest mark stays if it is far enough from the one before it.
-  const stays = latest === undefined || kept === undefined || latest.at - kept.at >= APART_MS;
-  return [{ value, at }, ...(stays ? trail.slice(0, 2) : trail.slice(1))];
+  const keepsLatest = latest === undefined || kept === undefined || latest.at - kept.at >= APART_MS;
+  return [{ value, at }, ...(keepsLatest ? trail.slice(0, 2) : trail.slice(1))];
 }
 
 /** How high the value was at that time, as far as is known. */

@@ -127,11 +127,11 @@ export function mayHaveWritten({ connection, needsPrimary }: Holder, plan: Plan)
  * State that only the end of the session removes: prepared statements (the connector's own may have gone as well), loaded
  * libraries, the seed of `random()`, connections of dblink, the origin and the temporary slots of replication.
  */
-const STAYS = /\b(?:prepare|deallocate|discard|load|setseed)\b|dblink|replication_/i;
+const OUTLASTS_RESET = /\b(?:prepare|deallocate|discard|load|setseed)\b|dblink|replication_/i;
 
 /** Whether a text may leave such state. The query of a cursor is not classified. */
 export function leavesForGood({ text, classification: { intent, leavesState } }: Plan): boolean {
-  return intent === "unknown" || (leavesState || intent === "session") && STAYS.test(text);
+  return intent === "unknown" || (leavesState || intent === "session") && OUTLASTS_RESET.test(text);
 }
 
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */

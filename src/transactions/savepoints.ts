@@ -16,7 +16,11 @@ import type { AsyncLocal, Timer } from "../ports/runtime.ts";
 import { type Caller, callerOf, ownerOf, type Scope } from "./rules/savepoint-scope.ts";
 import { SavepointStack } from "./savepoint-stack.ts";
 
-/** A call follows an answer directly if it comes within so many microtasks: Drizzle takes about twenty (our choice). */
+/**
+ * A call follows an answer directly if it comes within so many microtasks: Drizzle takes about twenty (our choice). They are
+ * counted because no event says that the application's code has made its next call, or will make none. A timer would delay
+ * every statement, and let unrelated callbacks run in between.
+ */
 const MAX_MICROTASKS = 200;
 /** How many statements of the code around a savepoint may go ahead of it (our choice). */
 const MAX_AHEAD = 100;

@@ -33,7 +33,10 @@ import { tooLate, type TransactionConnection } from "./transaction-connection.ts
 
 export type { TransactionCall };
 
-/** Statements that are asked for within so many microtasks count as started together: a query builder takes a few (our choice). */
+/**
+ * Statements that are asked for within so many microtasks count as started together: a query builder takes a few (our
+ * choice). They are counted because no event says that the application has asked for its last one.
+ */
 const GATHER_MICROTASKS = 8;
 
 const LISTENS = /^\s*listen\b/i;
