@@ -84,7 +84,7 @@ export function readSteps(
   if (!use || UNSEEN.test(verb)) return settings.filter((step) => typeof step === "string");
   const { leaves: state = "other", by } = use;
   // What an EXPLAIN creates is not known.
-  const isByCalls = (by === "" || by.endsWith("()")) && verb !== "explain" &&
+  const isByCalls = (by === "" || use.isCall) && verb !== "explain" &&
     calls.some((name) => stateOf(name, "postgres"));
   const steps = [...calls.flatMap(leftByCall), ...settings];
   return isByCalls || verb === "set" || state === "temporary" && endsWithTransaction(span)

@@ -32,7 +32,10 @@ function borrowedBy(uses: readonly SessionUse[]): string | undefined {
   return undefined;
 }
 
-/** The message about any state that would be lost, or read from another caller; `undefined`: there is none. */
+/**
+ * The message about any state that would be lost, or read from another caller; `undefined`: there is none. A reserved
+ * connection shows only its first sentence.
+ */
 export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
   const borrowed = borrowedBy(uses);
   if (borrowed !== undefined) return borrowed;

@@ -88,6 +88,10 @@ function leaves(state: SessionState, by: string, works = false): SessionUse {
   return { leaves: state, by, works };
 }
 
+function callLeaves(state: SessionState, name: string, works = false): SessionUse {
+  return { leaves: state, by: `${name}()`, works, isCall: true };
+}
+
 function hasWord(span: Span, word: string): boolean {
   for (let at = span.from; at < span.to; at++) if (isWord(span.tokens[at], word)) return true;
   return false;
@@ -206,7 +210,7 @@ function noteSettingName(span: Span, at: number, found: Found): void {
 function useOf(span: Span, found: Found): SessionUse {
   const { dialect, text, sources } = found;
   if (found.lock !== "" && !found.unlocks) {
-    return leaves("lock", `${found.lock}()`, found.isLarger || callsSource(span, sources, dialect));
+    return callLeaves("lock", found.lock, found.isLarger || callsSource(span, sources, dialect));
   }
   const variables = dialect === "mysql" ? readMysqlVariables(span) : undefined;
   const reads = found.reads ?? variables?.reads;
@@ -264,7 +268,7 @@ function readCall(span: Span, at: number, found: Found): number {
   }
   const state = ALSO_ANSWERS.test(name) ? undefined : stateOf(name, found.dialect);
   if (state === "setting" || state === "other") {
-    found.sets ??= leaves(state, `${name}()`);
+    found.sets ??= callLeaves(state, name);
     // The arguments of the call do not use the setting.
     const end = afterParenthesis(span, at + 1);
     found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
@@ -273,7 +277,7 @@ function readCall(span: Span, at: number, found: Found): number {
   if (state === "lock") noteLock(span, at, found, name);
   else if (UNLOCKS.test(name)) found.unlocks = true;
   else if (state !== "slot") noteOtherCall(span, at, found, name);
-  else if (isTemporarySlot(span, at, found.text)) found.sets ??= leaves("other", `${name}()`);
+  else if (isTemporarySlot(span, at, found.text)) found.sets ??= callLeaves("other", name);
   return at;
 }
 
@@ -288,7 +292,7 @@ function noteOtherCall(span: Span, at: number, found: Found, name: string): void
   if (memory !== undefined && !found.makes) {
     // MySQL's last_insert_id(id) sets the value that it returns.
     if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;
-    else found.reads ??= { reads: memory, by: `${name}()`, works: true };
+    else found.reads ??= { reads: memory, by: `${name}()`, works: true, isCall: true };
   } else if (ADVANCES.test(name)) {
     found.makes = true;
     found.others = true;

@@ -26,6 +26,8 @@ export interface SessionUse {
   readonly reads?: SessionMemory;
   /** The words of the statement that do it, such as `pg_try_advisory_lock()` or `SET`. */
   readonly by: string;
+  /** Whether a function call does it, and not the statement's own syntax. */
+  readonly isCall?: true;
   /** Whether the statement has an effect or a result besides the state that it leaves. */
   readonly works: boolean;
 }
