@@ -3,6 +3,7 @@ import { readOnlyRefusal } from "../../../adapters/connectors/scripted/mod.ts";
 import { AbortedError } from "../../../src/errors.ts";
 import { firstOf } from "../../support/stage/hedge.ts";
 import { caught, errorOf, failure, next, soloStage, stage } from "../../support/stage/mod.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -158,13 +159,13 @@ describe("a call that waits for a connection", () => {
     s.clock.after(100, () => controller.abort());
     const error = await errorOf(s, s.db.query("select 2", [], { signal: controller.signal }));
     expect(error).toMatchObject({ code: "ABORTED", executed: "no" });
-    expect(error.message).toMatch(/signal fired while the call waited for a connection/);
+    expect(error.message).toMatch(WORDING.waitedForConnection);
   });
 
   test("mentions the wait in its DEADLINE error", async () => {
     const s = busy();
     const error = await errorOf(s, s.db.query("select 2", [], { timeoutMs: 200 }));
-    expect(error).toMatchObject({ code: "DEADLINE", executed: "no" });
-    expect(error.message).toMatch(/200 ms passed while the call waited for a connection/);
+    expect(error).toMatchObject({ code: "DEADLINE", executed: "no", timeoutMs: 200 });
+    expect(error.message).toMatch(WORDING.waitedForConnection);
   });
 });

@@ -9,6 +9,7 @@ import { placed } from "../../support/stage/positions.ts";
 import { sharedStage } from "../../support/stage/shared.ts";
 import { followed, INSERT } from "../../support/stage/waiting.ts";
 import { withoutRoles, withReplacedPrimary } from "./role-stages.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const READ = "select n from t";
 const UNSENT = { executed: "no", isSent: false };
@@ -41,7 +42,7 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "b"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "b"`,
     ],
     late: [
       "DEADLINE",
@@ -85,11 +86,11 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "c"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "c"`,
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "c" (0 of 10 connections in use, 1 call waiting)',
+      `The deadline of 100 ms passed ${WORDING.waitedForConnection} on endpoint "c" (0 of 10 connections in use, 1 call waiting)`,
     ],
   },
   {
@@ -102,11 +103,11 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "a"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "a"`,
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "a" (it may be an old primary)',
+      `The deadline of 100 ms passed ${WORDING.waitedForConnection} on endpoint "a" (it may be an old primary)`,
     ],
   },
   {
@@ -118,11 +119,11 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "a"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "a"`,
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "a" (it has not reported its role)',
+      `The deadline of 100 ms passed ${WORDING.waitedForConnection} on endpoint "a" (it has not reported its role)`,
     ],
   },
   {
@@ -135,11 +136,11 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "b"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "b"`,
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "b" (it has not reported its role)',
+      `The deadline of 100 ms passed ${WORDING.waitedForConnection} on endpoint "b" (it has not reported its role)`,
     ],
   },
   {
@@ -153,11 +154,11 @@ const WAITS: readonly Wait[] = [
     },
     aborted: [
       "ABORTED",
-      'The caller\'s signal fired while the call waited for a connection on endpoint "a"',
+      `The caller's signal fired ${WORDING.waitedForConnection} on endpoint "a"`,
     ],
     late: [
       "DEADLINE",
-      'The deadline of 100 ms passed while the call waited for a connection on endpoint "a" (another endpoint may have become the primary)',
+      `The deadline of 100 ms passed ${WORDING.waitedForConnection} on endpoint "a" (another endpoint may have become the primary)`,
     ],
   },
   {
@@ -170,7 +171,7 @@ const WAITS: readonly Wait[] = [
     aborted: ["ABORTED", "The caller's signal fired while the call waited for an endpoint"],
     late: [
       "UNAVAILABLE",
-      'Endpoint "a": no token. Not every endpoint could be asked for its role, and an endpoint for a read with preference "primary" is needed: a (unknown: no token), b (replica), c (replica)',
+      `Endpoint "a": no token. ${WORDING.rolesAreUnknown}, and an endpoint for a read with preference "primary" is needed: a (unknown: no token), b (replica), c (replica)`,
     ],
   },
   {

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { caught, server, soloStage } from "../../support/stage/mod.ts";
 import { virtualRuntime } from "../../support/virtual.ts";
+import { WORDING } from "../../support/wording.ts";
 
 test("a single unreachable endpoint without a declared role reports only the connect error", async () => {
   const runtime = virtualRuntime(7);
@@ -14,7 +15,7 @@ test("a single unreachable endpoint without a declared role reports only the con
   const error = await runtime.clock.runUntil(caught(db.query("select 1")));
   expect(error).toMatchObject({ code: "UNAVAILABLE", executed: "no" });
   expect(error.message).toMatch(/^Endpoint "a": /);
-  expect(error.message).not.toContain("asked for its role");
+  expect(error.message).not.toContain(WORDING.rolesAreUnknown);
 });
 
 test("close() ends a call that waits for an endpoint with a ClosedError", async () => {

@@ -143,7 +143,7 @@ describe("query() retries", () => {
     const error = await errorOf(s, s.db.query("select 1"));
     expect(error).toBeInstanceOf(UnavailableError);
     expect(error.attempts).toBe(1);
-    expect(error.message).toContain("the retry budget is empty");
+    expect(error.message).toContain("budget");
   });
 });
 

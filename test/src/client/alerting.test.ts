@@ -49,7 +49,8 @@ describe("alerts", () => {
     await s.clock.advance(14_000);
     expect(told(s, "alert")).toEqual([]);
     await s.clock.advance(5_000);
-    const named = 'Endpoint "b": isolated by hand: −100. Endpoint "c": isolated by hand: −100';
+    const isolated = s.db.stats().endpoints.find(({ id }) => id === "b")?.because[0];
+    const named = `Endpoint "b": ${isolated}. Endpoint "c": ${isolated}`;
     expect(told(s, "alert")).toEqual([
       `fewEndpoints firing ${1 / 3} 0.5 fewer than half of the endpoints are available. ${named}`,
       `lowScore firing ${100 / 3} 70 the average health score is under 70. ${named}`,

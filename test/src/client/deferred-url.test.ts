@@ -9,6 +9,7 @@ import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { connect as connectPostgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { problemsOf, refusedPaths } from "../../support/problems.ts";
 
 const DEFERRED = { deferUrlCheck: true };
 const REFUSED = { code: "OPTION", executed: "no" };
@@ -69,10 +70,10 @@ describe.each([
 
   test("a filtered list without any URL asks for one", async () => {
     const none = [undefined, ""].filter(Boolean);
-    const says = /expected a connection string.+got an empty list/;
-    expect(() => connect(none)).toThrow(says);
+    const problems = [{ path: "connect(…)" }];
+    expect(problemsOf(() => connect(none))).toMatchObject(problems);
     await using db = connect(none, DEFERRED);
-    await expect(db.query("select 1")).rejects.toThrow(says);
+    await expect(db.query("select 1")).rejects.toMatchObject({ ...REFUSED, problems });
   });
 
   test.each([{ id: "a", url }, { role: "primary", url }, { id: "a", connector: scripted() }])(
@@ -84,14 +85,19 @@ describe.each([
   );
 
   test("another invalid option is still thrown at once", () => {
-    expect(() => connect(undefined, { ...DEFERRED, pool: { max: 0 } })).toThrow("pool.max");
+    expect(refusedPaths(() => connect(undefined, { ...DEFERRED, pool: { max: 0 } }))).toContain(
+      "pool.max",
+    );
   });
 });
 
 test("the option changes nothing if all targets are valid, and no target is used if one is missing", async () => {
   const primary = scripted();
   await using partial = connectPostgres([primary, undefined], DEFERRED);
-  await expect(partial.query("select 1")).rejects.toThrow("Invalid connect([…])[1]: ");
+  await expect(partial.query("select 1")).rejects.toMatchObject({
+    ...REFUSED,
+    problems: [{ path: "connect([…])[1]" }],
+  });
   expect(primary.connects).toBe(0);
   await using db = connectPostgres(primary, DEFERRED);
   expect((await db.query("select 1")).servedBy).toBe("db");
@@ -103,7 +109,7 @@ test("Drizzle, Kysely and a Pool take the client, and their queries fail with it
   const kysely = new Kysely<{ t: object }>({ dialect: new HoldfastDialect(db) });
   await expect(drizzle(db).execute("select 1")).rejects.toMatchObject({ cause: REFUSED });
   await expect(kysely.selectFrom("t").selectAll().execute()).rejects.toMatchObject(REFUSED);
-  await expect(pool.query("select 1")).rejects.toThrow("got undefined");
-  await expect(pool.connect()).rejects.toThrow("got undefined");
+  await expect(pool.query("select 1")).rejects.toThrow("connect(…)");
+  await expect(pool.connect()).rejects.toThrow("connect(…)");
   await pool.end();
 });

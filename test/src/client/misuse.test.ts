@@ -4,6 +4,7 @@ import type { Session } from "../../../src/session.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { requestStage } from "../../support/stage/request.ts";
 import { caught, server } from "../../support/stage/mod.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -18,7 +19,7 @@ describe("misuse of request-scoped I/O", () => {
 
   test("creating a session outside a request throws", () => {
     const { db } = requestStage(place);
-    expect(() => db.session({ waitUntil: () => {} })).toThrow(/There is no request here/);
+    expect(() => db.session({ waitUntil: () => {} })).toThrow(WORDING.noRequest);
   });
 
   test.each([["while that request runs", false], ["after that request ended", true]])(

@@ -4,6 +4,7 @@ import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { caught, server } from "../../support/stage/mod.ts";
 import { all, requestStage } from "../../support/stage/request.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -149,7 +150,7 @@ describe("a client at module scope, with request-scoped I/O", () => {
 
   test("a call outside a request rejects with advice to call from a handler", async () => {
     const { db } = requestStage(place);
-    expect((await caught(db.query("select 1"))).message).toMatch(/no request here.+in a handler/);
+    expect((await caught(db.query("select 1"))).message).toMatch(WORDING.useHandler);
     await db.close();
   });
 });

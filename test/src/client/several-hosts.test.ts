@@ -13,6 +13,7 @@ import type { Connector } from "../../../src/ports/connector.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { errorOf, failure, server, told } from "../../support/stage/mod.ts";
 import { type VirtualClock, virtualRuntime } from "../../support/virtual.ts";
+import { refusedPaths } from "../../support/problems.ts";
 
 const READ = "select * from t";
 const WRITE = "insert into t values (1)";
@@ -289,14 +290,14 @@ describe("several hosts appear as one endpoint", () => {
     db.release("main");
     expect(await where(READ)).toBe("b");
     const again = { id: "main", connector: over({ a, b, c }) };
-    expect(() => db.addEndpoint(again)).toThrow("a unique id");
+    expect(refusedPaths(() => db.addEndpoint(again))).toEqual(["endpoint.id"]);
     await clock.runUntil(db.removeEndpoint("main"));
     expect(a.open + b.open + c.open).toBe(0);
     db.addEndpoint(again);
     expect(await where(WRITE)).toBe("b");
     await clock.runUntil(db.removeEndpoint("copy"));
     await expect(db.removeEndpoint("main")).rejects.toThrow("is the last one");
-    expect(() => db.isolate("other")).toThrow(/endpoints: main$/);
+    expect(() => db.isolate("other")).toThrow(/"other"[^,]* main$/);
     expect(told(stage, "circuit")).toEqual([
       "main b closed isolated by hand",
       "main b isolated closed by hand",

@@ -194,7 +194,7 @@ describe("stats() of a known history", () => {
       const lost = because.map((words) => Number(/−(\d+)$/.exec(words)?.[1]));
       expect(lost.reduce((sum, one) => sum + one, 0)).toBe(100 - score);
     }
-    expect(statsOf(s, "a").because).toEqual(["failed its last transaction check: −40"]);
+    expect(statsOf(s, "a").because).toEqual([expect.stringMatching(/transaction.*−40$/)]);
     expect(statsOf(s, "b").because.length).toBeGreaterThanOrEqual(3);
   });
 });

@@ -6,6 +6,7 @@ import { virtualRuntime } from "../../support/virtual.ts";
 import { caught, server, type Stage, told } from "../../support/stage/mod.ts";
 import { AUTOMATIC, INSERT, replicated } from "../../support/stage/replicated.ts";
 import { statsOf } from "../../support/stage/watch.ts";
+import { WORDING } from "../../support/wording.ts";
 
 /** Who was asked to become the primary and when, from now on; `obeys`: what is done about it. */
 function promotions(
@@ -112,7 +113,7 @@ describe("a primary that may be alive is not replaced", () => {
     s.a.die();
     await s.clock.advance(600_000);
     expect(phases(s)).toEqual(["a b failed", "a b failed", "a b failed", "a b failed"]);
-    expect(told(s, "failover")[0]).toContain("still receives changes");
+    expect(told(s, "failover")[0]).toContain(WORDING.primaryStillReplicates);
     expect(told(s, "failover")[3]).toContain("stops after 3 tries");
     expect([s.b.role, s.c.role]).toEqual(["replica", "replica"]);
   });

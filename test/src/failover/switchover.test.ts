@@ -3,6 +3,7 @@ import { FENCED } from "../../../src/model/server-view.ts";
 import { failoverStage } from "../../support/stage/failover.ts";
 import { INSERT } from "../../support/stage/replicated.ts";
 import { caught, errorOf, failure, told } from "../../support/stage/mod.ts";
+import { describeStep } from "../../../src/failover/describe-step.ts";
 
 describe("a manual failover", () => {
   test("from a live primary pauses writes and fails none", async () => {
@@ -22,9 +23,9 @@ describe("a manual failover", () => {
       synchronous: 1,
     });
     expect(report.steps?.slice(0, 3)).toEqual([
-      "lock a, b, c",
+      describeStep({ do: "lock", ids: ["a", "b", "c"] }),
       "let a begin no more writes",
-      "cut b, c off from the old primary",
+      describeStep({ do: "fence", ids: ["b", "c"] }),
     ]);
     await s.clock.runUntil(Promise.all(writes));
     expect(s.db.stats().primary).toBe("c");

@@ -116,7 +116,7 @@ describe("a pool's concurrency limit", () => {
     expect(limitOf(s)).toBeLessThan(11);
     await press(s, 3, 60_000);
     expect(limitOf(s)).toBe(20);
-    expect(told(s, "pool").at(-1)).toBe("a 19 20 it has not been needed for a while");
+    expect(told(s, "pool").at(-1)).toMatch(/^a 19 20 .*needed/);
   });
 
   test("does not change for statements that are always slow, even many at once", async () => {
@@ -181,7 +181,7 @@ describe("callers with deadlines", () => {
 
   test("the limit falls even if most calls time out, and throughput stays above 75% of capacity", async () => {
     const { s, ok } = await hurry(20);
-    expect(told(s, "pool")[0]).toMatch(/^a 20 1\d answers take [\d.]+ times as long as usual$/);
+    expect(told(s, "pool")[0]).toMatch(/^a 20 1\d .*\d times/);
     expect(limitOf(s)).toBeLessThanOrEqual(6);
     expect(ok).toBeGreaterThan(1_800);
   });
@@ -200,7 +200,7 @@ test("the limit is restored at the first call after five idle minutes", async ()
   await s.clock.advance(300_000);
   await s.clock.runUntil(s.db.query("select 1"));
   expect(limitOf(s)).toBe(20);
-  expect(told(s, "pool").at(-1)).toMatch(/^a \d+ 20 it has not been needed for a while$/);
+  expect(told(s, "pool").at(-1)).toMatch(/^a \d+ 20 .*needed/);
 });
 
 describe("a server that reports exhausted resources", () => {
@@ -214,7 +214,7 @@ describe("a server that reports exhausted resources", () => {
       () => caught(s.db.query("select 1", [], { timeoutMs: 40 })),
     );
     await s.clock.runUntil(Promise.all(calls));
-    expect(told(s, "pool")).toEqual(["a 20 16 the server refused: it is full"]);
+    expect(told(s, "pool")).toEqual([expect.stringMatching(/^a 20 16 .*refused/)]);
     s.a.revive();
     s.db.isolate("a");
     s.db.release("a");

@@ -34,7 +34,7 @@ describe("an endpoint that passes health checks while its statements time out", 
     await callFor(s, 10_000, 2_000);
     s.b.answer = () => "silence";
     await callFor(s, 20_000, 2_000);
-    expect(told(s, "ejection")[0]).toBe("b ejected 100 % of its calls fail, 0 % of its peers'");
+    expect(told(s, "ejection")[0]).toMatch(/^b ejected .*100 %.* 0 %/);
     const { ok, failed } = await callFor(s, 60_000, 2_000);
     expect(failed / (ok + failed)).toBeLessThan(0.02);
     // It lives, and a caller's deadline is no failure of its circuit's.

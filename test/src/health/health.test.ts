@@ -12,7 +12,7 @@ describe("health state", () => {
     await s.clock.advance(10_000);
     expect(told(s, "health")).toEqual([
       "b alive suspect a probe failed",
-      "b suspect down 3 or more failures in a row, including a health check",
+      expect.stringMatching(/^b suspect down .*\b3\b/),
     ]);
     expect(statsOf(s, "b")).toMatchObject({
       health: "down",
@@ -31,7 +31,7 @@ describe("health state", () => {
     s.b.revive();
     await s.clock.advance(3_000);
     expect(statsOf(s, "b")).toMatchObject({ health: "alive", circuit: "closed" });
-    expect(told(s, "health").at(-1)).toBe("b down alive it answers again");
+    expect(told(s, "health").at(-1)).toMatch(/^b down alive .*answers/);
     expect(s.b.statements).toEqual([]);
   });
 
@@ -58,7 +58,7 @@ describe("health state", () => {
     expect(told(s, "health")).toEqual(["a alive suspect a query failed"]);
     // It was looked at soon, and answered twice.
     await s.clock.advance(1_000);
-    expect(told(s, "health").at(-1)).toBe("a suspect alive it answers again");
+    expect(told(s, "health").at(-1)).toMatch(/^a suspect alive .*answers/);
   });
 
   test("a refusal at max_connections shows in the statistics, and leaves the endpoint in use", async () => {

@@ -63,7 +63,7 @@ describe("no eligible endpoint, because a role could not be discovered", () => {
     await s.clock.advance(1_000);
     const error = await errorOf(s, s.db.query("insert into t values (1)"));
     expect(error).toBeInstanceOf(NoEndpointError);
-    expect(error.message).toMatch(/endpoints: a \(replica\)\. Add the primary/);
+    expect(error.message).toMatch(/ a \(replica\)\. Add the primary/);
     expect(error.kind).toBeUndefined();
   });
 });

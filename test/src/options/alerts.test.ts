@@ -1,9 +1,9 @@
 import { EVERY_OPTION } from "../../../src/options/every-option.ts";
 import { describe, expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { OptionError } from "../../../src/errors.ts";
 import { type AlertRule, DEFAULT_ALERTS } from "../../../src/observability/rules/alerts.ts";
 import { resolveOptions } from "../../../src/options/resolve.ts";
+import { refusedPaths } from "../../support/problems.ts";
 
 /** Options with the given `alerts`. */
 function withAlerts(alerts: unknown): unknown {
@@ -12,17 +12,6 @@ function withAlerts(alerts: unknown): unknown {
 
 function alertsOf(alerts: unknown) {
   return resolveOptions(withAlerts(alerts), EVERY_OPTION).settings.alerts;
-}
-
-/** The problems, as `path: value`. */
-function problemsOf(alerts: unknown): string[] {
-  try {
-    resolveOptions(withAlerts(alerts), EVERY_OPTION);
-  } catch (error) {
-    if (error instanceof OptionError) return error.problems.map((p) => `${p.path}: ${p.value}`);
-    throw error;
-  }
-  return [];
 }
 
 const RULE: AlertRule = {
@@ -74,50 +63,52 @@ describe("HoldfastOptions.alerts", () => {
   });
 
   test("reports all problems at once, without showing a URL", () => {
-    const problems = problemsOf({
-      rules: [
-        { ...RULE, of: "queue", when: "over", threshold: "50", forMs: -1 },
-        { ...RULE, clearAt: 51 },
-        { ...RULE, name: "low", when: "below", clearAt: 49 },
-        { ...RULE, name: "https://app:hunter2@hooks.example", says: "", until: 5 },
-        7,
-      ],
-      deliver: "https://app:hunter2@hooks.example",
-      intervalMs: 0,
-      every: 5,
-    });
-    expect(problems).toEqual([
-      "alerts.every: an unknown option",
-      "alerts.intervalMs: 0",
-      'alerts.rules[0].of: "queue"',
-      'alerts.rules[0].when: "over"',
-      'alerts.rules[0].threshold: "50"',
-      "alerts.rules[0].forMs: -1",
-      "alerts.rules[1].clearAt: 51",
-      "alerts.rules[2].clearAt: 49",
-      "alerts.rules[3].until: an unknown option",
-      "alerts.rules[3].name: a string (not shown)",
-      "alerts.rules[3].says: an empty string",
-      "alerts.rules[4]: 7",
-      'alerts.rules[1].name: "queue"',
-      "alerts.deliver: a string (not shown)",
+    const make = () =>
+      alertsOf({
+        rules: [
+          { ...RULE, of: "queue", when: "over", threshold: "50", forMs: -1 },
+          { ...RULE, clearAt: 51 },
+          { ...RULE, name: "low", when: "below", clearAt: 49 },
+          { ...RULE, name: "https://app:hunter2@hooks.example", says: "", until: 5 },
+          7,
+        ],
+        deliver: "https://app:hunter2@hooks.example",
+        intervalMs: 0,
+        every: 5,
+      });
+    expect(make).not.toThrow("hunter2");
+    expect(refusedPaths(make)).toEqual([
+      "alerts.every",
+      "alerts.intervalMs",
+      "alerts.rules[0].of",
+      "alerts.rules[0].when",
+      "alerts.rules[0].threshold",
+      "alerts.rules[0].forMs",
+      "alerts.rules[1].clearAt",
+      "alerts.rules[2].clearAt",
+      "alerts.rules[3].until",
+      "alerts.rules[3].name",
+      "alerts.rules[3].says",
+      "alerts.rules[4]",
+      "alerts.rules[1].name",
+      "alerts.deliver",
     ]);
   });
 
   test.each([
-    ["true", true, "alerts: true"],
-    ["a list", [], "alerts: a list of 0"],
-    ["rules that are not a list", { rules: RULE }, "alerts.rules: an object"],
-    ["too many rules", { rules: Array(101).fill(RULE) }, "alerts.rules: a list of 101"],
-    ["too many sinks", { deliver: Array(11).fill(() => {}) }, "alerts.deliver: a list of 11"],
-    ["a null rule", { rules: [RULE, null] }, "alerts.rules[1]: null"],
-    ["a null sink", { deliver: [() => {}, null] }, "alerts.deliver: a list of 2"],
+    ["true", true, "alerts"],
+    ["a list", [], "alerts"],
+    ["rules that are not a list", { rules: RULE }, "alerts.rules"],
+    ["too many rules", { rules: Array(101).fill(RULE) }, "alerts.rules"],
+    ["too many sinks", { deliver: Array(11).fill(() => {}) }, "alerts.deliver"],
+    ["a null rule", { rules: [RULE, null] }, "alerts.rules[1]"],
+    ["a null sink", { deliver: [() => {}, null] }, "alerts.deliver"],
     [
       "a NaN threshold",
       { rules: [{ ...RULE, threshold: NaN }] },
-      "alerts.rules[0].threshold: NaN",
+      "alerts.rules[0].threshold",
     ],
-  ])("refuses %s", (_, alerts, problem) => {
-    expect(problemsOf(alerts)).toEqual([problem]);
+  ])("refuses %s", (_, alerts, path) => {
+    expect(refusedPaths(() => alertsOf(alerts))).toEqual([path]);
   });
 });

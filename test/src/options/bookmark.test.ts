@@ -58,7 +58,9 @@ describe("readBookmark()", () => {
   test("rejects arbitrary strings without echoing them", () => {
     fc.assert(fc.property(fc.string(), (junk) => {
       fc.pre(!junk.startsWith("hf1."));
-      expect(() => readBookmark(junk)).toThrow(/^options\.bookmark is (not a bookmark|of a newer)/);
+      expect(() => readBookmark(junk)).toThrow(
+        /^options\.bookmark is (not a bookmark|from a newer)/,
+      );
     }));
   });
 });

@@ -1,25 +1,19 @@
 import { EVERY_OPTION } from "../../../src/options/every-option.ts";
 import { describe, expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { OptionError } from "../../../src/errors.ts";
 import { checkedOptions, parseHedge } from "../../../src/options/call.ts";
 import { QUERY_KEYS } from "../../../src/options/generated/keys.ts";
 import { resolveOptions } from "../../../src/options/resolve.ts";
 import { RetryStrategy } from "../../../src/call/rules/retry-strategy.ts";
+import { problemsOf } from "../../support/problems.ts";
 
 function resolve(hedge: unknown, execution: unknown = {}): unknown {
   const endpoints = [{ id: "a", role: "primary", connector: scripted() }];
   return resolveOptions({ endpoints, hedge, execution }, EVERY_OPTION).settings.hedge;
 }
 
-function problemsOf(work: () => unknown): string[] {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof OptionError) return error.problems.map((p) => `${p.path}: ${p.allowed}`);
-    throw error;
-  }
-  return [];
+function refusals(work: () => unknown): string[] {
+  return problemsOf(work).map((p) => `${p.path}: ${p.allowed}`);
 }
 
 describe("hedge", () => {
@@ -42,15 +36,15 @@ describe("hedge", () => {
     [{ afterMs: 5, minMs: 5 }, "hedge.after: p95 with minMs"],
     [{ afterMs: 5, beforeMs: 5 }, "hedge.beforeMs: one of afterMs, after, minMs"],
   ])("refuses %j", (hedge, problem) => {
-    expect(problemsOf(() => resolve(hedge))).toEqual([problem]);
-    const perCall = problemsOf(() => checkedOptions({ hedge } as never, QUERY_KEYS));
+    expect(refusals(() => resolve(hedge))).toEqual([problem]);
+    const perCall = refusals(() => checkedOptions({ hedge } as never, QUERY_KEYS));
     expect(perCall).toEqual([`options.${problem}`]);
   });
 
   test("is rejected if the retry strategy allows only one attempt", () => {
     const execution = { retry: RetryStrategy.none() };
-    expect(problemsOf(() => resolve({ afterMs: 5 }, execution))[0]).toMatch(/^hedge: false when/);
-    expect(problemsOf(() => resolve(false, execution))).toEqual([]);
+    expect(refusals(() => resolve({ afterMs: 5 }, execution))[0]).toMatch(/^hedge: false when/);
+    expect(refusals(() => resolve(false, execution))).toEqual([]);
   });
 
   test("has the same forms and defaults as a per-call option", () => {

@@ -1,24 +1,19 @@
 import { describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { createHoldfast, OptionError } from "../../../mod.ts";
+import { createHoldfast } from "../../../mod.ts";
+import { problemsOf } from "../../support/problems.ts";
 
 /** The problems of unusable options, as `path: value`. */
-function problemsOf(options: unknown): string[] {
-  try {
-    createHoldfast(options as never);
-  } catch (error) {
-    if (error instanceof OptionError) return error.problems.map((p) => `${p.path}: ${p.value}`);
-    throw error;
-  }
-  return [];
+function refusals(options: unknown): string[] {
+  return problemsOf(() => createHoldfast(options as never)).map((p) => `${p.path}: ${p.value}`);
 }
 
 const connector = scripted();
 
 describe("invalid options", () => {
   test("createHoldfast() reports every wrong option at once", () => {
-    expect(problemsOf({
+    expect(refusals({
       endpoints: [
         { id: "", connector, weight: -1, role: "king" },
         { id: "b", connector: "postgres://app:hunter2@db/shop", tags: { region: 5 } },
@@ -62,7 +57,7 @@ describe("invalid options", () => {
     ], "endpoints"],
     ["a URL for an id", [{ id: "postgres://app:hunter2@db/shop", connector }], "endpoints[0].id"],
   ])("createHoldfast() refuses %s", (_, endpoints, path) => {
-    const problems = problemsOf({ endpoints });
+    const problems = refusals({ endpoints });
     expect(problems).toHaveLength(1);
     expect(problems[0]).toMatch(new RegExp(`^${path.replaceAll(/[[\].]/g, "\\$&")}: `));
     expect(problems[0]).not.toContain("hunter2");
@@ -72,7 +67,7 @@ describe("invalid options", () => {
     ["a dialect that is not a string", { dialect: [Number.NaN, Object.create(null)] }],
     ["a malformed problems list", { dialect: "postgres", problems: ["text", new Date(0), null] }],
   ])("createHoldfast() refuses a connector with %s", (_, odd) => {
-    const problems = problemsOf({
+    const problems = refusals({
       endpoints: [{ id: "a", connector: { connect: () => Promise.reject(new Error()), ...odd } }],
     });
     expect(problems.length).toBeGreaterThan(0);
@@ -86,13 +81,13 @@ test.each([
 ])(
   "createHoldfast() refuses %s options whose maximum delay is below the initial delay",
   (group, said, problem) => {
-    expect(problemsOf({ endpoints: [{ id: "a", connector }], [group]: said })).toEqual([problem]);
+    expect(refusals({ endpoints: [{ id: "a", connector }], [group]: said })).toEqual([problem]);
   },
 );
 
 test("createHoldfast() reports a connector created from undefined at the connector's path", () => {
   const nothing = postgres(undefined as never);
-  expect(problemsOf({ endpoints: [{ id: "a", connector: nothing }] })).toEqual([
+  expect(refusals({ endpoints: [{ id: "a", connector: nothing }] })).toEqual([
     "endpoints[0].connector: undefined (is its environment variable set?)",
   ]);
 });
@@ -101,6 +96,11 @@ test.each([
   [{ failback: "sometimes" }, 'recovery.failback: "sometimes"'],
   [{ promote: "b" }, 'recovery.promote: "b"'],
   [{ demote: 1 }, "recovery.demote: 1"],
+  [{ demote: NaN }, "recovery.demote: NaN"],
+  [{ demote: true }, "recovery.demote: true"],
+  [{ demote: null }, "recovery.demote: null"],
+  [{ demote: {} }, "recovery.demote: an object"],
+  [{ demote: [1, 2] }, "recovery.demote: a list of 2"],
 ])("createHoldfast() refuses recovery %j", (recovery, problem) => {
-  expect(problemsOf({ endpoints: [{ id: "a", connector }], recovery })).toEqual([problem]);
+  expect(refusals({ endpoints: [{ id: "a", connector }], recovery })).toEqual([problem]);
 });

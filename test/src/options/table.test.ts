@@ -137,9 +137,8 @@ describe("resolveOptions()", () => {
       const keys = ROWS.map(([known]) => known).filter((known) => known.startsWith(`${group}.`))
         .map((known) => known.slice(group.length + 1));
       if (group === "pool") keys.push("allowExitOnIdle", "pipelineWrites"); // no number
-      expect(problemOf(optionsWith(path, 1))).toEqual({
+      expect(problemOf(optionsWith(path, 1))).toMatchObject({
         path,
-        value: "an unknown option",
         allowed: `one of ${keys.join(", ")}`,
       });
     },

@@ -1,7 +1,6 @@
 import { EVERY_OPTION } from "../../../src/options/every-option.ts";
 import { describe, expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { OptionError } from "../../../src/errors.ts";
 import {
   checkedOptions,
   type SessionOptions,
@@ -11,6 +10,7 @@ import { SESSION_KEYS, TRANSACTION_KEYS } from "../../../src/options/generated/k
 import { resolveOptions } from "../../../src/options/resolve.ts";
 import { tokenTableSql } from "../../../src/exactly-once/rules/table.ts";
 import { soloStage } from "../../support/stage/mod.ts";
+import { problemsOf, refusedPaths } from "../../support/problems.ts";
 
 function tokensOf(tokens: unknown) {
   const connector = scripted();
@@ -20,16 +20,6 @@ function tokensOf(tokens: unknown) {
   )
     .settings
     .tokens;
-}
-
-function problemsOf(work: () => unknown): string[] {
-  try {
-    work();
-  } catch (error) {
-    if (error instanceof OptionError) return error.problems.map((p) => `${p.path}: ${p.value}`);
-    throw error;
-  }
-  return [];
 }
 
 describe("HoldfastOptions.tokens", () => {
@@ -44,22 +34,19 @@ describe("HoldfastOptions.tokens", () => {
   test.each(["", "a b", 'a"b', "a;drop", "a.b.c", "1a", "a`b", "x".repeat(60), 7, null])(
     "rejects the table name %j, because the name is interpolated into SQL",
     (table) => {
-      expect(problemsOf(() => tokensOf({ table }))).toHaveLength(1);
+      expect(refusedPaths(() => tokensOf({ table }))).toEqual(["tokens.table"]);
     },
   );
 
   test("reports an unknown key and a non-boolean exactlyOnce", () => {
     const wrong = () => tokensOf({ exactlyOnce: "yes", tabel: "x" });
-    expect(problemsOf(wrong)).toEqual([
-      "tokens.tabel: an unknown option",
-      'tokens.exactlyOnce: "yes"',
-    ]);
+    expect(refusedPaths(wrong)).toEqual(["tokens.tabel", "tokens.exactlyOnce"]);
   });
 });
 
 describe("a call's idempotency key", () => {
   const check = (options: TransactionOptions): string[] =>
-    problemsOf(() => checkedOptions(options, TRANSACTION_KEYS));
+    refusedPaths(() => checkedOptions(options, TRANSACTION_KEYS));
 
   test.each(["order:7", "a".repeat(200), "!~"])("may be %s", (idempotencyKey) => {
     expect(check({ idempotencyKey })).toEqual([]);
@@ -68,19 +55,21 @@ describe("a call's idempotency key", () => {
   test.each(["", "a b", "a".repeat(201), "naïve", "holdfast:1", "a\n", 7 as unknown as string])(
     "may not be %j, and is not shown",
     (idempotencyKey) => {
-      expect(check({ idempotencyKey })).toEqual([
-        "options.idempotencyKey: another value",
+      expect(problemsOf(() => checkedOptions({ idempotencyKey }, TRANSACTION_KEYS))).toMatchObject([
+        { path: "options.idempotencyKey", value: "another value" },
       ]);
     },
   );
 
   test("cannot be combined with exactlyOnce: false", () => {
-    expect(check({ idempotencyKey: "a", exactlyOnce: false })).toHaveLength(1);
+    expect(check({ idempotencyKey: "a", exactlyOnce: false })).toEqual(["options.idempotencyKey"]);
   });
 
   test("cannot be set for a whole session", () => {
     const options = { idempotencyKey: "a" } as SessionOptions;
-    expect(problemsOf(() => checkedOptions(options, SESSION_KEYS))).toHaveLength(1);
+    expect(refusedPaths(() => checkedOptions(options, SESSION_KEYS))).toEqual([
+      "options.idempotencyKey",
+    ]);
   });
 
   test("is generated separately for each call of an exactlyOnce session", async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { placed, servedBy } from "../../support/stage/positions.ts";
 import { errorOf, failure, type Stage, stage } from "../../support/stage/mod.ts";
+import { problemsOf } from "../../support/problems.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -181,13 +182,17 @@ describe("a bookmark", () => {
     "an invalid bookmarkSecret is rejected without being shown: %j",
     (bookmarkSecret) => {
       const make = () => placed({ session: { bookmarkSecret: bookmarkSecret as string[] } });
-      expect(make).toThrow(/session\.bookmarkSecret: expected a string of at least 16/);
+      expect(problemsOf(make)).toMatchObject([
+        { path: "session.bookmarkSecret", allowed: expect.stringContaining("16") },
+      ]);
       expect(make).not.toThrow(/short|horse/);
     },
   );
 
   test("is rejected by session() if malformed", () => {
-    expect(() => placed().db.session({ bookmark: "what?" })).toThrow(/is not a bookmark/);
+    expect(() => placed().db.session({ bookmark: "what?" })).toThrow(
+      expect.objectContaining({ code: "BOOKMARK", executed: "no" }),
+    );
   });
 });
 

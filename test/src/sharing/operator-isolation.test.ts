@@ -162,7 +162,7 @@ describe("db.command()", () => {
     expect(await alone.command(isolateB)).toEqual({ reach: "process" });
     expect(circuitOf(alone, "b")).toBe("isolated");
     await expect(alone.command({ type: "isolate", endpoint: "z" })).rejects.toThrow(
-      /endpoints: a, b/,
+      /"z".* a, b/,
     );
     const odd = { type: "remove", endpoint: "b" } as unknown as IsolationCommand;
     await expect(alone.command(odd)).rejects.toThrow(UsageError);

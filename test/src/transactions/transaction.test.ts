@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { AmbiguousWriteError, UsageError } from "../../../src/errors.ts";
 import { errorOf, failure, next, soloStage, sqlError, stage } from "../../support/stage/mod.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -140,7 +141,7 @@ describe("the outcome of a failed transaction", () => {
     );
     expect(error).toBeInstanceOf(UsageError);
     expect(error).toMatchObject({ executed: "no" });
-    expect(error.message).toContain("rolled back, not committed");
+    expect(error.message).toContain(WORDING.rolledBackAtCommit);
   });
 
   test("an abort before COMMIT closes the connection instead of reusing it", async () => {

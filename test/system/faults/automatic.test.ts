@@ -13,6 +13,7 @@ import {
   until,
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -48,7 +49,7 @@ test.skipIf(missing)(
       })();
       await proxy.behave({ kind: "refuse" });
       await until(() => told.length > 0, { what: "a refusal", timeoutMs: 30_000 });
-      expect(told[0]).toContain("still receives changes");
+      expect(told[0]).toContain(WORDING.primaryStillReplicates);
       expect(await b.isStandby() && await c.isStandby()).toBe(true);
       writes = false;
       await writing;

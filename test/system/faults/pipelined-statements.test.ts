@@ -16,6 +16,7 @@ import {
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
 import { caught } from "../../support/stage/mod.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -255,7 +256,7 @@ describe.skipIf(missing)(`pipelined statements ${missing ?? ""}`, () => {
       )
     ));
     expect(settled).toEqual([1, "PARAMETER", 1, "USAGE", "23505", "25P02", "25P02"]);
-    expect(failed.message).toMatch(/rolled back, not committed/);
+    expect(failed.message).toMatch(WORDING.rolledBackAtCommit);
     expect(await kept()).toEqual([]);
   });
 

@@ -19,7 +19,7 @@ describe.each([
   });
 
   test.each([
-    ["an unset variable", () => connect([url, undefined]), /\[1\].*Set it/],
+    ["an unset variable", () => connect([url, undefined]), /\[1\].*\.filter\(Boolean\)/],
     ["a misplaced option", () => connect(url, { fetch } as object), /connect\({ url, fetch }\)/],
     [
       "replicas as an option",
@@ -31,7 +31,7 @@ describe.each([
       () => connect({ url, pool: {} } as never),
       /connect\(url, { pool }\)/,
     ],
-    ["a URL of the other dialect", () => connect(other), /Use "holdfast\//],
+    ["a URL of the other dialect", () => connect(other), /"holdfast\//],
     ["joined URLs", () => connect(`${url},${url}`), /connect\(\[primary, replica\]\)/],
   ])("explains %s, without the password", (_what, create, advice) => {
     expect(create).toThrow(advice);

@@ -16,6 +16,7 @@ import { type Holdfast, sessionPerRequest } from "../../../mod.ts";
 import { startWorkerd } from "../workerd/workerd.ts";
 import { lazyTenants, streamOf, visitAll, VISITED } from "./tenant-app.ts";
 import { as, missing, NOBODY, tenants, WHO } from "./tenants.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const of = (tenant: string) => [{ role: "member", tenant }];
 const path = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -42,9 +43,9 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
   test("a transaction or a reserved connection refuses the statement of a later session", async () => {
     const system = db.session();
     const asOther = (on: Parameters<typeof who>[0]) => db.withSession(() => who(on), as("t2"));
-    await expect(db.transaction(asOther)).rejects.toThrow("role and settings of its session");
+    await expect(db.transaction(asOther)).rejects.toThrow(WORDING.otherSessionSettings);
     await db.withSession(async () => {
-      await expect(db.reserve(asOther)).rejects.toThrow("role and settings of its session");
+      await expect(db.reserve(asOther)).rejects.toThrow(WORDING.otherSessionSettings);
       expect(await system.transaction(who)).toEqual(NOBODY);
     }, as("t1"));
   });
@@ -98,7 +99,7 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     for (const next of [{}, as("t2")]) {
       await db.withSession(() => pool.query("begin").then(() => who(pool)), as("t1"));
       await expect(db.withSession(() => who(pool), next)).rejects.toThrow(
-        "role and settings of its session",
+        WORDING.otherSessionSettings,
       );
       expect(await who(pool)).toEqual(NOBODY);
     }

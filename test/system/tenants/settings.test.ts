@@ -6,6 +6,7 @@ import { createHoldfast, type Holdfast, type Session } from "../../../mod.ts";
 import { startPooler, until } from "../../support/cluster/mod.ts";
 import { countRoundTrips } from "../workerd/round-trips.ts";
 import { as, missing, NOBODY, tenants, WAYS, WHO } from "./tenants.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const OWN = [{ role: "member", tenant: "t1" }];
 const ADD = "insert into entry (note) values ($1)";
@@ -114,7 +115,7 @@ describe.skipIf(missing)("a session's role and settings", () => {
       await client.query("rollback");
       client.release();
       await pool.end();
-      expect(seen).toMatch("role and settings of its session");
+      expect(seen).toMatch(WORDING.otherSessionSettings);
     });
 
     test("a statement that would outlive the settings' transaction is rejected", async () => {

@@ -9,6 +9,7 @@ import {
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";
+import { WORDING } from "../../support/wording.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -129,7 +130,7 @@ describe.skipIf(missing)(`ORMs at module scope in workerd ${missing ?? ""}`, () 
 
   test("a query or a checkout at global scope fails with an explanation", async () => {
     expect(await ask("/bare", { deed: "global scope" })).toEqual([
-      expect.stringContaining("run its statements in a handler"),
+      expect.stringContaining(WORDING.useHandler),
       expect.stringContaining("keep only the Pool at module scope"),
       0,
     ]);

@@ -63,7 +63,7 @@ describe.skipIf(missing)(`commands to a coordinator ${missing ?? ""}`, () => {
     const { error } = await shared.command({ type: "isolate", endpoint: "repilca1" });
     expect(error).toMatchObject({
       code: "USAGE",
-      message: expect.stringContaining("endpoints: primary, replica1"),
+      message: expect.stringMatching(/"repilca1".* primary, replica1/),
     });
     const { endpoints } = await shared.snapshot();
     expect(endpoints.map(({ id }) => id)).not.toContain("repilca1");

@@ -15,6 +15,7 @@ import {
 } from "../../../support/cluster/mod.ts";
 import { type HttpApiFixture, startHttpApi } from "../http/fixture.ts";
 import { type Environment, run, served, start, startInTerminal, whyNoTerminal } from "./process.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -205,7 +206,7 @@ describe.skipIf(missing)(`npx holdfast over a real cluster ${missing ?? ""}`, ()
   test("failover without a terminal or --yes exits with 2 and keeps the primary", async () => {
     const { code, stderr } = await run(["failover", idOf(1)], admin);
     expect([code, stderr]).toEqual([2, expect.stringContaining("pass --yes")]);
-    expect(stderr).toContain(`${idOf(0)} is up, so this is a switchover`);
+    expect(stderr).toMatch(new RegExp(`${idOf(0)} .*switchover`));
     expect(edge.db.stats().primary).toBe(idOf(0));
   });
 
@@ -222,7 +223,7 @@ describe.skipIf(missing)(`npx holdfast over a real cluster ${missing ?? ""}`, ()
     await cluster.grant(failoverGrants());
     const { code, stdout, stderr } = await run(["failover", idOf(1), "--yes"], admin);
     expect([code, stderr]).toEqual([0, ""]);
-    expect(stdout).toContain(`${idOf(1)} is the primary now`);
+    expect(stdout).toContain(`${idOf(1)} ${WORDING.failoverIsDone}`);
     expect((await edge.db.execute("select pg_is_in_recovery() as is")).rows).toEqual([{
       is: false,
     }]);

@@ -8,6 +8,7 @@ import { commandsIn, shell, whyNoProgram } from "../../../package/docs/shell.ts"
 import { installPacked } from "../../../package/packed.ts";
 import { startHttpApi } from "../http/fixture.ts";
 import { served } from "./process.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const missing = whyNoCluster() ?? whyNoProgram("jq");
 if (missing) console.error(missing);
@@ -23,7 +24,7 @@ const EXPECTED = [
   [0, /^primary north, 3 of 3/],
   [0, /^west is isolated/],
   [0, /^west is released/],
-  [0, /south is the primary now/],
+  [0, new RegExp(`south ${WORDING.failoverIsDone}`)],
   [0, /^name\nAnn\n$/],
 ] as const;
 

@@ -2,6 +2,7 @@ import { afterAll, describe, expect, test, vi } from "vitest";
 import { rows, scripted } from "../../../../adapters/connectors/scripted/mod.ts";
 import { holdfastApp, LIMIT_TABLE } from "../../../../adapters/apps/http/mod.ts";
 import { createHoldfast, OptionError } from "../../../../mod.ts";
+import { refusedPaths } from "../../../support/problems.ts";
 
 describe("the options of the HTTP API", () => {
   const db = createHoldfast({
@@ -34,16 +35,21 @@ describe("the options of the HTTP API", () => {
       cors: true,
     };
     const make = (): unknown => holdfastApp(db, wrong as never);
-    expect(make).toThrow(OptionError);
-    expect(make).toThrow(/cors[^]*maxRow:[^]*maxRows:[^]*hash[^]*scopes/);
+    expect(refusedPaths(make)).toEqual([
+      "options.cors",
+      "options.limits.maxRow",
+      "options.limits.maxRows",
+      "options.tokens[0].hash",
+      "options.tokens[0].scopes",
+    ]);
     expect(make).not.toThrow(/secret/);
     expect(() => holdfastApp(db, undefined as never)).toThrow(OptionError);
   });
 
   test("a token that is passed in place of the options is not shown in the error", () => {
-    expect(() => holdfastApp(db, "hf_secret" as never)).toThrow(
-      /options: .*got a string \(not shown\)\./,
-    );
+    const make = (): unknown => holdfastApp(db, "hf_secret" as never);
+    expect(refusedPaths(make)).toContain("options");
+    expect(make).not.toThrow(/secret/);
   });
 
   test.each(Object.keys(LIMIT_TABLE))("a query runs with %s set to Infinity", async (name) => {

@@ -164,7 +164,12 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
     await expect(db.transaction((tx) => tx.query(READ))).rejects.toMatchObject(refused);
     await expect(db.query(`${READ}; commit; ${READ}`)).rejects.toMatchObject(refused);
     await expect(db.reserve()).rejects.toMatchObject({ code: "USAGE" });
-    expect(() => db.stream(READ)).toThrow("neither streams nor COPY");
+    expect(() => db.stream(READ)).toThrow(
+      expect.objectContaining({
+        code: "USAGE",
+        message: expect.stringContaining('"holdfast/postgres"'),
+      }),
+    );
     expect(double.sockets).toBe(0);
   });
 

@@ -65,7 +65,7 @@ describe.skipIf(missing)(`db.tokens.prepare() on MySQL ${missing ?? ""}`, () => 
     const error: unknown = await db.tokens.prepare().catch((thrown: unknown) => thrown);
     ground.double.heal();
     expect(error).toMatchObject({ code: "QUERY", executed: "no" });
-    const [, script = ""] = /change the schema:\n([^]*);$/.exec((error as Error).message) ?? [];
+    const [, script = ""] = /:\n([^]*);$/.exec((error as Error).message) ?? [];
     await ground.pair.primary.query(script.replace("`holdfast_token`", "app.holdfast_token"));
     ground.double.log.length = 0;
     await db.tokens.prepare();

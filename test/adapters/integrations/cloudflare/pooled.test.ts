@@ -10,8 +10,8 @@ import {
   toCloneable,
 } from "../../../../adapters/integrations/cloudflare/pool/cloneable.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
-import { OptionError } from "../../../../mod.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
+import { problemsOf } from "../../../support/problems.ts";
 
 const URL_OF_NOBODY = "postgres://app:secret@db.example/shop";
 const by: PoolNamespace = { getByName: () => ({}) };
@@ -49,8 +49,9 @@ describe("pooled()", () => {
     const holdfast = onCloudflare(() => ({
       endpoints: [{ id: "a", connector: pooled(postgres(URL_OF_NOBODY), { by, shards: -1 }) }],
     }));
-    expect(() => holdfast({})).toThrow(OptionError);
-    expect(() => holdfast({})).toThrow(/shards.+a whole number from 1 to 100/);
+    expect(problemsOf(() => holdfast({}))).toMatchObject([
+      { path: "endpoints[0].connector.shards", allowed: expect.stringMatching(/\b1\b.+\b100\b/) },
+    ]);
     expect(() => holdfast({})).not.toThrow(/secret/);
   });
 
@@ -61,8 +62,9 @@ describe("pooled()", () => {
         { id: "b", connector: pooled(postgres(URL_OF_NOBODY), { by, endpoint: "a" }) },
       ],
     }));
-    expect(() => holdfast({})).toThrow(OptionError);
-    expect(() => holdfast({})).toThrow(/endpoints\[1\]\.connector\.endpoint: .*got "a"/);
+    expect(problemsOf(() => holdfast({}))).toMatchObject([
+      { path: "endpoints[1].connector.endpoint", value: '"a"' },
+    ]);
   });
 
   test("defaults to five connections, which leaves one for cancel requests", () => {

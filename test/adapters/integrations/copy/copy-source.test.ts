@@ -7,6 +7,7 @@ import { copyFrom } from "../../../../adapters/integrations/copy/mod.ts";
 import type { Transaction } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { collect, lines, TransferServers } from "../../../src/streaming/server/transfer-servers.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const T = { table: "t", columns: ["id", "note"] };
 const IN = "copy t from stdin";
@@ -77,10 +78,12 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
     await using db = servers.open();
     const flowing = new PassThrough();
     await new Promise((resolve) => flowing.on("data", resolve).write("1\ta\n"));
-    await expect(copyFrom(db, IN, flowing.end("2\tb\n"))).rejects.toThrow("was read before");
+    await expect(copyFrom(db, IN, flowing.end("2\tb\n"))).rejects.toThrow(
+      WORDING.copySourceWasRead,
+    );
     const ended = Readable.from(lines(1));
     await collect(ended);
-    await expect(copyFrom(db, IN, ended)).rejects.toThrow("was read before");
+    await expect(copyFrom(db, IN, ended)).rejects.toThrow(WORDING.copySourceWasRead);
     const paused = new PassThrough().end("header\n1\ta\n");
     paused.read("header\n".length);
     expect(await copyFrom(db, IN, paused)).toMatchObject({ rowsAffected: 1 });
@@ -93,7 +96,7 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
     for (const open of [web, rows, () => Readable.from(web())]) {
       const [consumed, cancelled] = [open(), open()];
       await collect<object>(consumed);
-      await expect(copyFrom(db, T, consumed)).rejects.toThrow("was read before");
+      await expect(copyFrom(db, T, consumed)).rejects.toThrow(WORDING.copySourceWasRead);
       for await (const _ of cancelled) break;
       await expect(copyFrom(db, T, cancelled)).rejects.toMatchObject({ executed: "no" });
     }
@@ -132,7 +135,7 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
     async function* queried(on: Pinned) {
       yield* (await on.query("select 1 as id, '' as note")).rows;
     }
-    const refusal = { cause: { message: expect.stringContaining("A COPY is running") } };
+    const refusal = { cause: { message: expect.stringContaining(WORDING.copyIsRunning) } };
     for (const source of [queried, (on: Pinned) => on.stream("select 1 as id, '' as note")]) {
       await expect(db.transaction((tx) => copyFrom(tx, T, source(tx)))).rejects.toMatchObject(
         refusal,

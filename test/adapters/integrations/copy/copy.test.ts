@@ -17,6 +17,7 @@ import {
   TransferServers,
   WAYS,
 } from "../../../src/streaming/server/transfer-servers.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const T = { table: "t", columns: ["id", "note"] };
 const [IN, OUT, ENDLESS_OUT] = [
@@ -130,7 +131,7 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
         });
         await copyFrom(tx, IN, lines(30_000));
         for await (const _ of copyTo(tx, OUT)) {
-          await expect(tx.query("select 1")).rejects.toThrow("A COPY is running");
+          await expect(tx.query("select 1")).rejects.toThrow(WORDING.copyIsRunning);
           break;
         }
         await copyFrom(tx, T, [[0, null]]);
@@ -239,7 +240,7 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
       }, { attempts: 2 });
     };
     for (const source of [lines(3), Readable.from(lines(3))]) {
-      await expect(importTwice(source)).rejects.toThrow("was read before");
+      await expect(importTwice(source)).rejects.toThrow(WORDING.copySourceWasRead);
     }
     await importTwice([...lines(3)]);
     expect(await servers.count()).toBe(3);

@@ -53,8 +53,8 @@ test("query() with a pg-style config object fails with a pointer to new Pool(db)
 });
 
 test.each<[string, () => unknown, RegExp]>([
-  ["a variable that is not set", () => connect(undefined), /got undefined.+the variable is set/],
-  ["an empty URL in a list", () => connect(["postgres://a/b", ""]), /\[1\]: .+got an empty string/],
+  ["a variable that is not set", () => connect(undefined), /undefined.+the variable is set/],
+  ["an empty URL in a list", () => connect(["postgres://a/b", ""]), /\[1\].+\.filter\(Boolean\)/],
   [
     "pool objects without a name",
     () => connect(pooled(scripted(), { by: { getByName: () => ({}) } as never })),
@@ -70,7 +70,7 @@ test.each<[string, () => unknown, RegExp]>([
     () => connect({ primary: "postgres://app:secret@a/b", replicas: [] } as never),
     /\[primary, replica\]/,
   ],
-  ["an empty list", () => connect([]), /an empty list/],
+  ["an empty list", () => connect([]), /a connection string.+an empty list/],
   ["MySQL", () => connect("mysql://app:secret@host/shop"), /"holdfast\/planetscale"/],
   ["two addresses", () => connect("postgres://a/b", "postgres://c/d" as never), /For several URLs/],
   [

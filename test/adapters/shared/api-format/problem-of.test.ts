@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import * as errors from "../../../../src/errors.ts";
 import { problemOf } from "../../../../adapters/shared/api-format/problem-of.ts";
+import { describeProblem } from "../../../../src/model/describe-problem.ts";
 
 /** An error of each code, the status it gets, and what of it is JSON beside code, message and executed. */
 interface Case {
@@ -12,14 +13,14 @@ interface Case {
 const facts = { executed: "no", endpoint: "a", attempts: 2, retryAfterMs: 40 } as const;
 const says = { endpoint: "a", attempts: 2, retryAfterMs: 40 };
 const report = { detail: "Key (id)=(…) exists", hint: "h", position: 3, table: "t", schema: "s" };
-const problems = [{ path: "timeoutMs", value: "-1", allowed: "0 to 10" }];
+const invalid = { path: "timeoutMs", value: "-1", allowed: "0 to 10" };
 
 /** A new code does not compile until it is here. */
 const CASES: Readonly<Record<errors.ErrorCode, Case>> = {
   OPTION: {
-    error: new errors.OptionError(problems),
+    error: new errors.OptionError([invalid]),
     status: 400,
-    says: { problems: [{ path: "timeoutMs", message: "expected 0 to 10, but got -1" }] },
+    says: { problems: [{ path: "timeoutMs", message: describeProblem(invalid) }] },
   },
   USAGE: { error: new errors.UsageError("m"), status: 400 },
   PARAMETER: { error: new errors.ParameterError("m", 2, 1), status: 400 },

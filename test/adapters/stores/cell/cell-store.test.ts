@@ -16,6 +16,7 @@ import {
   up,
 } from "../../contract/store-stage.ts";
 import { contractTests } from "../contract-tests.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 /** A cell in memory that writes down what is asked of it, and lets others come first. */
 class ScriptedCell implements Cell {
@@ -209,7 +210,7 @@ describe("cellStore()", () => {
     cell.text = newer;
     const { store, report } = reporter(cellStore(cell));
     const error = await storeErrorOf(store.sync(report(up("p")), terms()));
-    expect(error.message).toMatch(/newer version of holdfast/);
+    expect(error.message).toMatch(WORDING.newerStoreFormat);
     expect(error.overloaded).toBe(false);
     expect(cell.text).toBe(newer);
   });

@@ -4,6 +4,7 @@ import { denoKvStore } from "../../../../adapters/stores/deno-kv/mod.ts";
 import { StoreError } from "../../../../src/errors.ts";
 import { MAX_REPORTER_LENGTH } from "../../../../src/sharing/rules/state.ts";
 import { createPlace, report } from "./place.ts";
+import { problemsOf } from "../../../support/problems.ts";
 
 const SOME = report("one", 1, { a: "up" });
 
@@ -152,9 +153,10 @@ describe("denoKvStore() with a database that fails", () => {
 describe("denoKvStore() options", () => {
   test("all invalid options are reported in one error", () => {
     const wrong = { kv: "state.sqlite", prefix: ["a".repeat(101)] } as never;
-    expect(() => denoKvStore(wrong)).toThrow(
-      "Invalid kv: expected a Deno.Kv",
-    );
+    expect(problemsOf(() => denoKvStore(wrong))).toMatchObject([
+      { path: "kv", allowed: expect.stringContaining("Deno.Kv") },
+      { path: "prefix" },
+    ]);
   });
 
   test("a key is within Deno's 2 KiB at the longest prefix and the longest lease name", async () => {

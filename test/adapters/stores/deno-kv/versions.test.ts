@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { type DenoKvKey, denoKvStore } from "../../../../adapters/stores/deno-kv/mod.ts";
 import { reporter, storeErrorOf, terms, up } from "../../contract/store-stage.ts";
 import { lazyKv } from "./lazy-kv.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const LEASE = { name: "prober", holder: "a", ttlMs: 60_000 };
 const LEASE_KEY = ["holdfast", "lease", "prober"];
@@ -29,13 +30,13 @@ test.each([
   ["a lease's last token", ["holdfast", "token", "prober"], { v: 2, token: 7n }],
 ])("%s stored by a newer version causes an error and is not overwritten", async (_, key, value) => {
   const { store, read } = await kept(key, value);
-  expect((await storeErrorOf(store.lease(LEASE))).message).toMatch(/a newer version of holdfast/);
+  expect((await storeErrorOf(store.lease(LEASE))).message).toMatch(WORDING.newerStoreFormat);
   expect(await read()).toEqual(value);
 });
 
 test("a shared state stored by a newer version causes an error and is not overwritten", async () => {
   const { store, read } = await kept(["holdfast", "belief"], { v: 2 });
   const error = await storeErrorOf(store.sync(reporter(store).report(up("p")), terms()));
-  expect(error.message).toMatch(/a newer version of holdfast/);
+  expect(error.message).toMatch(WORDING.newerStoreFormat);
   expect(await read()).toEqual({ v: 2 });
 });

@@ -10,11 +10,12 @@ import {
   viaNodeRedis,
   viaUpstash,
 } from "../../../../adapters/stores/redis/mod.ts";
-import { OptionError } from "../../../../src/errors.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 import { reporter, storeErrorOf, terms, up } from "../../contract/store-stage.ts";
 import { type RedisServer, startRedis, whyNoRedis } from "./redis-server.ts";
 import { startUpstash, type UpstashServer } from "./upstash-server.ts";
+import { problemsOf } from "../../../support/problems.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const missing = whyNoRedis();
 if (missing) console.error(missing);
@@ -108,7 +109,7 @@ describe.skipIf(missing !== undefined)("redisStore() in Redis", () => {
     await redis.hset(key, newer);
     for (const call of [store.lease(LEASE), store.unlease(LEASE)]) {
       expect((await storeErrorOf(call)).message).toMatch(
-        /a lease that a newer version of holdfast/,
+        new RegExp(`lease.+${WORDING.newerStoreFormat}`),
       );
     }
     expect(await redis.hgetall(key)).toEqual(newer);
@@ -243,15 +244,19 @@ describe("redisStore()", () => {
 
   test("reports all invalid options at once", () => {
     const make = (): unknown => redisStore({ client: "redis://u:secret@h" as never, key: "" });
-    expect(make).toThrow(OptionError);
-    expect(make).toThrow(/client: .*viaUpstash[^]*key: .*got 0 characters/);
+    expect(problemsOf(make)).toMatchObject([
+      { path: "client", allowed: expect.stringContaining("viaUpstash") },
+      { path: "key", value: "0 characters" },
+    ]);
     expect(make).not.toThrow(/secret/);
   });
 
   test("requires a key, because applications may share one Redis", () => {
     // @ts-expect-error the key is missing
     const make = (): unknown => redisStore({ client: () => Promise.resolve("") });
-    expect(make).toThrow(/key: .*got undefined.*one for each database/);
+    expect(problemsOf(make)).toMatchObject([
+      { path: "key", allowed: expect.stringContaining("one for each database") },
+    ]);
   });
 
   test("a client passed to the wrong via…() function is a type error", () => {

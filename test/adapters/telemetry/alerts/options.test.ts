@@ -3,6 +3,7 @@ import { toConsole, webhook } from "../../../../adapters/telemetry/alerts/mod.ts
 import { OptionError } from "../../../../src/errors.ts";
 import { ALERT, never } from "./runtime.ts";
 import { SECRET } from "./receiver.ts";
+import { problemsOf } from "../../../support/problems.ts";
 
 /** The paths that are refused; the whole error must hold nothing of what was given. */
 function refused(url: unknown, options: unknown): string[] {
@@ -76,9 +77,11 @@ describe("webhook() options", () => {
 
   test("the error shows invalid numbers and hides invalid strings", () => {
     const wrong = { secret: "hunter2", attempts: 0, timeoutMs: "5" } as never;
-    expect(() => webhook(URL, wrong)).toThrow(
-      /attempts: .*got 0\..*timeoutMs: .*got a string \(not/s,
-    );
+    expect(problemsOf(() => webhook(URL, wrong))).toMatchObject([
+      { path: "webhook.attempts", value: "0" },
+      { path: "webhook.timeoutMs", value: expect.not.stringContaining("5") },
+      { path: "webhook.secret", value: expect.not.stringContaining("hunter2") },
+    ]);
   });
 
   test.each([0, 1.5, 11, "4", NaN])("refuses %s attempts", (attempts) => {
@@ -98,8 +101,8 @@ describe("toConsole()", () => {
     await sink({ ...ALERT, value: 1 / 3, threshold: 0.5 }, never());
     await sink({ ...ALERT, phase: "resolved", value: 1_234.56, threshold: 1_000 }, never());
     expect(lines).toEqual([
-      "error ALERT: the average health score is under 70 (lowScore: 0.333, threshold 0.5)",
-      "info RESOLVED: the average health score is under 70 (lowScore: 1235, threshold 1000)",
+      `error ALERT: ${ALERT.says} (lowScore: 0.333, threshold 0.5)`,
+      `info RESOLVED: ${ALERT.says} (lowScore: 1235, threshold 1000)`,
     ]);
   });
 });

@@ -49,7 +49,7 @@ describe("webhook()", () => {
       phase: "firing",
       value: 33.3,
       threshold: 70,
-      says: "the average health score is under 70",
+      says: ALERT.says,
       at: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
       source: "shop",
     });

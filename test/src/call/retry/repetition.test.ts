@@ -10,6 +10,7 @@ import {
   type Stage,
   stage,
 } from "../../../support/stage/mod.ts";
+import { WORDING } from "../../../support/wording.ts";
 
 const REPORT = "select * from report";
 const UPDATE = "update report set n = 1";
@@ -51,7 +52,7 @@ describe.each([[400, 500], [1, 500], [400, 0]])(
       const error = await errorOf(s, call(s.db));
       expect(runs(s.a)).toBe(2);
       expect(error.code).toBe("UNAVAILABLE");
-      expect(error.message).toContain("may be the cause");
+      expect(error.message).toContain(WORDING.suspectedOfCrash);
     });
 
     test("does not reach the primary after two replicas", async () => {
@@ -94,7 +95,7 @@ test("a crash that a pooler reports is counted", async () => {
     report,
   });
   const s = await restartsTwice(ended, true);
-  expect((await errorOf(s, s.db.query(REPORT))).message).toContain("may be the cause");
+  expect((await errorOf(s, s.db.query(REPORT))).message).toContain(WORDING.suspectedOfCrash);
 });
 
 describe("no crash is counted", () => {

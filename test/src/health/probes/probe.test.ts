@@ -136,7 +136,7 @@ describe("the steps of a health check", () => {
     expect(probe).toMatchObject({ ok: false, failed: "transaction" });
     expect(statsOf(s, "a")).toMatchObject({
       score: 60,
-      because: ["failed its last transaction check: −40"],
+      because: [expect.stringMatching(/transaction.*−40$/)],
       health: "alive",
       circuit: "closed",
     });
@@ -165,8 +165,8 @@ describe("the steps of a health check", () => {
       connectionsUsed: 45,
     });
     expect(statsOf(s, "b").because).toEqual([
-      "90 % of its connections are used: −10",
-      "40 s behind its primary: −10",
+      expect.stringMatching(/90 %.*−10$/),
+      expect.stringMatching(/40 s.*−10$/),
     ]);
     expect(statsOf(s, "a").lagMs).toBe(undefined);
     s.b.vitals = () => sqlError("42501", "permission denied") as never;

@@ -6,6 +6,7 @@ import { neon } from "../../../../../adapters/connectors/neon/mod.ts";
 import { createHoldfast } from "../../../../../mod.ts";
 import { startCluster, until, whyNoCluster } from "../../../../support/cluster/mod.ts";
 import { startDouble } from "../double.ts";
+import { WORDING } from "../../../../support/wording.ts";
 
 const REPORT = "select pg_sleep(20)::text as report";
 const RUNNING = `select pid from pg_stat_activity
@@ -37,7 +38,7 @@ test.skipIf(whyNoCluster())("a statement over HTTP crashes its compute twice at 
     }, { what: "the call to fail", everyMs: 100, timeoutMs: 25_000 });
     expect([killed.size, String(error)]).toEqual([
       2,
-      expect.stringContaining("it may be the cause"),
+      expect.stringContaining(WORDING.suspectedOfCrash),
     ]);
   }
 });

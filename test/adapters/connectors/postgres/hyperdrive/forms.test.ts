@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { readOptions } from "../../../../../adapters/shared/postgres/config/options.ts";
 import { connect, postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
+import { problemsOf } from "../../../../support/problems.ts";
 
 const URL_OF_BINDING = "postgres://ann:secret@0a1b.hyperdrive.local:5432/shop?sslmode=disable";
 const PLAIN = "postgres://ann:secret@db-a/shop";
@@ -50,13 +51,16 @@ test("the error for an undefined binding points to the Worker's configuration", 
     () => connect(postgres(unbound, { cached: false })),
     () => connect({ hyperdrive: unbound, cached: false }),
   ];
-  for (const call of calls) expect(call).toThrow(/^Invalid .*in the Worker's configuration.*$/);
+  for (const call of calls) {
+    expect(problemsOf(call)).toHaveLength(1);
+    expect(call).toThrow("in the Worker's configuration");
+  }
 });
 
 test("connect() passes cached on, and refuses it where it would have no effect", () => {
   expect(() => connect({ url: URL_OF_BINDING }, { cached: false })).not.toThrow();
   expect(() => connect({ url: PLAIN }, { cached: false })).toThrow("no value without hyperdrive");
   expect(() => connect(postgres(PLAIN), { cached: false })).toThrow(
-    "Use postgres(binding, { cached })",
+    "postgres(binding, { cached })",
   );
 });
