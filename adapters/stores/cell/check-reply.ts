@@ -20,11 +20,14 @@ export function cellError(thrown: unknown, store: string): Error {
 /** Returns the value, or throws a `StoreError` if it is invalid. A non-numeric `now` would corrupt the shared state. */
 export function checkedValue(reading: CellValue, store: string): CellValue {
   const { text, mark, now } = reading as Partial<Record<keyof CellValue, unknown>>;
-  const field = text !== undefined && typeof text !== "string" && "text" ||
-    typeof mark !== "string" && "mark" ||
-    !Number.isFinite(now) && "now";
-  if (!field) return reading;
-  throw new StoreError(
+  if (text !== undefined && typeof text !== "string") throw invalidValueError(store, "text");
+  if (typeof mark !== "string") throw invalidValueError(store, "mark");
+  if (!Number.isFinite(now)) throw invalidValueError(store, "now");
+  return reading;
+}
+
+function invalidValueError(store: string, field: keyof CellValue): StoreError {
+  return new StoreError(
     `The ${store} store's cell returned a value whose \`${field}\` is invalid: \`text\` is a text or undefined, ` +
       "`mark` a text, `now` milliseconds since 1970.",
   );

@@ -14,7 +14,7 @@ import { clientFailure } from "../protocol/failure.ts";
  * SQL enable when the disk is full. The cast to text bypasses custom codecs; `random()` bypasses query caches.
  */
 const READ_WRITE_QUERY =
-  "select (current_setting('transaction_read_only') = 'off')::text as able, random()";
+  "select (current_setting('transaction_read_only') = 'off')::text as able, random() as uncached";
 
 /** A server stops a few million transaction IDs before 2^31. */
 const NEAR_LIMIT = "> 2100000000";
@@ -33,7 +33,7 @@ export const WRITE_COLUMNS: Readonly<Record<"readWrite" | "nearWraparound", stri
 const ASSIGN_XID = [
   WRITE_COLUMNS.nearWraparound,
   `(select max(age(datfrozenxid)) ${NEAR_LIMIT} from pg_database)`,
-].map((isNear) => `select case when ${isNear} then txid_current()::text end`);
+].map((isNear) => `select case when ${isNear} then txid_current()::text end as id`);
 
 /** SQLSTATEs of a server that refuses writes: read-only, out of transaction IDs, disk full. */
 const NO_WRITES = ["25006", "54000", "53100"];

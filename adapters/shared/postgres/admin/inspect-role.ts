@@ -259,11 +259,11 @@ function nextQuery(
 ): ColumnQuery | undefined {
   for (const wanted of lags ? [FULL, ...COLUMN_LISTS] : COLUMN_LISTS) {
     const parts = wanted.filter((part) => isAllowed(refusals, part));
-    const columns = parts.map((part, i) => `${PARTS[part]} as part${i}`);
+    const columns = parts.map((part, i) => `${PARTS[part]} as part${i}`).join(",\n  ");
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
     const query = parts.length === 0
-      ? `select ${IN_RECOVERY}, random()`
-      : `select standby, ${columns.join(",\n  ")}, random() ${FROM_STANDBY}`;
+      ? `select ${IN_RECOVERY} as recovering, random() as uncached`
+      : `select standby as recovering, ${columns}, random() as uncached ${FROM_STANDBY}`;
     const text = withStandbyTest(query, refusals);
     if (refusals.allows(text)) return { text, parts };
   }

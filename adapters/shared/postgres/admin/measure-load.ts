@@ -74,7 +74,7 @@ export async function measureLoad(
   const textOf = (parts: readonly LoadColumn[]): string => {
     const columns = parts.map((part, i) => `${LOAD_COLUMNS[part]} as part${i}`);
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
-    return withStandbyTest(`select ${columns.join(", ")}, random()`, refusals);
+    return withStandbyTest(`select ${columns.join(", ")}, random() as uncached`, refusals);
   };
   const measure = async (parts: readonly LoadColumn[]): Promise<Vitals | undefined> => {
     const values = await refusals.row(runQuery, textOf(parts));

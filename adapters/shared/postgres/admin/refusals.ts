@@ -64,7 +64,7 @@ const CATALOG = `from (select array(
     where has_function_privilege(to_regproc(name)::oid, 'execute') is not true
   ) as denied offset 0) as privileges`;
 /** The select list for {@link CATALOG}. `random()` bypasses query caches (Hyperdrive caches reads for a minute). */
-const DENIED = "select array_to_string(denied, ','), random()";
+const DENIED = "select array_to_string(denied, ',') as denied, random() as uncached";
 
 /** SQLSTATEs that the catalog can explain: insufficient privilege, undefined function. */
 const IN_CATALOG = ["42501", "42883"];
@@ -118,7 +118,7 @@ export class Refusals {
   firstQuery(columns: string, from: string): string {
     const query = `select array_to_tsvector(array[json_build_array(${columns})::text]) ${from}`;
     return `${DENIED}, case when not denied && '{${functionsIn(query).join()}}'
-      then (select word from ts_stat('${query.replaceAll("'", "''")}')) end ${CATALOG}`;
+      then (select word from ts_stat('${query.replaceAll("'", "''")}')) end as answer ${CATALOG}`;
   }
 
   /** Reads the row of {@link firstQuery}, and returns the column values, or `undefined` if a privilege is missing. */

@@ -41,7 +41,7 @@ const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
  */
 const positionSql = (arrived: string): string =>
   `select ${arrived} as arrived,
-  pg_is_in_recovery(),
+  pg_is_in_recovery() as recovering,
   ${SERVER} as server,
   case when pg_is_in_recovery() then ${bytes("pg_last_wal_replay_lsn()")}
     else ${bytes("pg_current_wal_insert_lsn()")} end as position,
@@ -53,12 +53,12 @@ const positionSql = (arrived: string): string =>
     else ${PRIMARY_TIMELINE}::text
   end as timeline,
   (select system_identifier::text from pg_control_system()) as system,
-  current_setting('server_version_num'),
+  current_setting('server_version_num') as version,
   (extract(epoch from case
     when pg_is_in_recovery() then (select pg_last_xact_replay_timestamp() from pg_stat_wal_receiver where status is null)
     when ${PRIMARY_TIMELINE} > 1 then ${TIMELINE_SINCE}
   end) * 1000)::text as at,
-  random()`;
+  random() as uncached`;
 
 const CURRENT_POSITION: string = positionSql("true");
 

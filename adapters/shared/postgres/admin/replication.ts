@@ -27,18 +27,18 @@ import { LOCK_IDLE_TIMEOUT_MS, MAX_PROMOTION_POLLS, POLLS_PER_REQUEST } from "./
  * Acquires the failover lock. Advisory locks are per database, so all processes that run failovers of a cluster must
  * connect to the same database. The key is the first 8 bytes of the SHA-256 of "holdfast failover".
  */
-const LOCK = `select pg_try_advisory_lock(7519455670322258222)::text,
+const LOCK = `select pg_try_advisory_lock(7519455670322258222)::text as held,
   case when current_setting('idle_session_timeout', true) is not null
     then set_config('idle_session_timeout', '${LOCK_IDLE_TIMEOUT_MS}', false)
-  end`;
+  end as ends`;
 /** Releases all advisory locks of the session. A single unlock would not release a lock that was acquired twice. */
 const UNLOCK = "select pg_advisory_unlock_all()";
 
-const UPSTREAM_SETTINGS = `select current_setting('primary_conninfo'),
-  current_setting('primary_slot_name')`;
+const UPSTREAM_SETTINGS = `select current_setting('primary_conninfo') as conninfo,
+  current_setting('primary_slot_name') as slot`;
 
 /** Returns whether the server is still a standby, and if so sleeps for a millisecond. */
-const STILL_STANDBY = `select standby::text, case when standby then pg_sleep(0.001) end
+const STILL_STANDBY = `select standby::text, case when standby then pg_sleep(0.001) end as nap
   from (select pg_is_in_recovery() as standby offset 0) as here`;
 /** The SQLSTATE of `pg_promote` on a primary: "recovery is not in progress". */
 const NO_STANDBY = "55000";

@@ -25,7 +25,7 @@ export const SERVER = "extract(epoch from pg_postmaster_start_time())::text";
  * A function, because a bundler keeps a template at the top level even where only `SERVER` is used.
  */
 function idleQuery(): string {
-  return `select json_agg(asked)::text
+  return `select json_agg(asked)::text as idle
   from unnest($1::text::int[]) as asked
   where ${SERVER} = $2::text and not exists (
     select from pg_stat_get_activity(asked)

@@ -157,8 +157,8 @@ export class ServerViewQuery {
   async #queryWith(
     extras: readonly Extra[],
   ): Promise<readonly [state: ReplicationStateRow, extras: ExtraValues]> {
-    const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text`).join("");
-    const text = `select (${STATE_QUERY})${columns}`;
+    const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text as ${extra}`).join("");
+    const text = `select (${STATE_QUERY}) as account${columns}`;
     const [json, ...values] = firstRow(await this.#runQuery(text, true));
     const extraValues = Object.fromEntries(extras.map((extra, i) => [extra, values[i]]));
     return [JSON.parse(String(json)) as ReplicationStateRow, extraValues];
