@@ -93,6 +93,17 @@ function parseOptions(args: readonly string[]) {
   }
 }
 
+function checkOperandCount(name: Subcommand["name"], operands: readonly string[]): void {
+  const [min, max, description] = POSITIONALS[name];
+  const [first = ""] = operands;
+  if (operands.length < min || (min > 0 && first === "")) {
+    throw argumentError(`${name} needs ${description}`);
+  }
+  if (operands.length > max) {
+    throw argumentError(`${name} got an unexpected argument "${operands[max]}"`);
+  }
+}
+
 function subcommandOf(
   name: Subcommand["name"],
   operands: readonly string[],
@@ -103,14 +114,8 @@ function subcommandOf(
     readonly pool?: string;
   },
 ): Subcommand {
-  const [min, max, description] = POSITIONALS[name];
+  checkOperandCount(name, operands);
   const [first = "", ...more] = operands;
-  if (operands.length < min || (min > 0 && first === "")) {
-    throw argumentError(`${name} needs ${description}`);
-  }
-  if (operands.length > max) {
-    throw argumentError(`${name} got an unexpected argument "${operands[max]}"`);
-  }
   switch (name) {
     case "isolate":
     case "release":

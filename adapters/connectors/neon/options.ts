@@ -155,22 +155,7 @@ function targetOf(
   const host = url.get("host") ?? "";
   const user = url.get("user") ?? "";
   const port = url.has("port") ? Number(url.get("port")) : undefined;
-  const hasUrl = problems.length === 0 || host !== "";
-  const missing = [
-    ["host", host],
-    ["user", user],
-  ].flatMap(([part, value]) => hasUrl && value === "" ? [part] : []);
-  if (missing.length > 0) {
-    const allowed = "a URL with a host and a user";
-    problems.push({ path: "url", value: `no ${missing.join(" and no ")}`, allowed });
-  }
-  const isPlanetScale = PLANETSCALE_HOST.test(host);
-  // For any other host, the default would send the password to `api.<domain>`, which could belong to a third party.
-  if (host !== "" && options.sqlUrl === undefined && !NEON_HOST.test(host) && !isPlanetScale) {
-    const allowed =
-      "a Neon (….neon.tech) or PlanetScale (….psdb.cloud) host. For another host, set sqlUrl";
-    problems.push({ path: "url", value: "a host that is not Neon's", allowed });
-  }
+  checkHostAndUser(host, user, options.sqlUrl, problems);
   const { authToken } = options, password = options.password ?? url.get("password");
   const base = {
     host,
@@ -191,21 +176,52 @@ function targetOf(
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);
-  const {
-    webSocketUrl = isPlanetScale ? `wss://${host}/v2` : localWebSocketUrl(host, options.sqlUrl),
-  } = options;
   return {
     ...base,
-    sqlUrl: options.sqlUrl ??
-      `https://${
-        isPlanetScale
-          ? host
-          : host.replace(/^[^.]+\./, options.authToken === undefined ? "api." : "apiauth.")
-      }/sql`,
-    webSocketUrl: webSocketUrl === undefined
-      ? `wss://${host}/v2`
-      : withAddress(webSocketUrl, `${host}:${port ?? 5432}`),
+    sqlUrl: options.sqlUrl ?? defaultSqlUrl(host, options),
+    webSocketUrl: webSocketUrlOf(host, port, options),
   };
+}
+
+function checkHostAndUser(
+  host: string,
+  user: string,
+  sqlUrl: string | undefined,
+  problems: ConnectorProblem[],
+): void {
+  const hasUrl = problems.length === 0 || host !== "";
+  const missing = [
+    ["host", host],
+    ["user", user],
+  ].flatMap(([part, value]) => hasUrl && value === "" ? [part] : []);
+  if (missing.length > 0) {
+    const allowed = "a URL with a host and a user";
+    problems.push({ path: "url", value: `no ${missing.join(" and no ")}`, allowed });
+  }
+  const isPlanetScale = PLANETSCALE_HOST.test(host);
+  // For any other host, the default would send the password to `api.<domain>`, which could belong to a third party.
+  if (host !== "" && sqlUrl === undefined && !NEON_HOST.test(host) && !isPlanetScale) {
+    const allowed =
+      "a Neon (….neon.tech) or PlanetScale (….psdb.cloud) host. For another host, set sqlUrl";
+    problems.push({ path: "url", value: "a host that is not Neon's", allowed });
+  }
+}
+
+function defaultSqlUrl(host: string, { authToken }: Partial<NeonOptions>): string {
+  if (PLANETSCALE_HOST.test(host)) return `https://${host}/sql`;
+  return `https://${host.replace(/^[^.]+\./, authToken === undefined ? "api." : "apiauth.")}/sql`;
+}
+
+function webSocketUrlOf(
+  host: string,
+  port: number | undefined,
+  options: Partial<NeonOptions>,
+): string {
+  const onHost = `wss://${host}/v2`;
+  const {
+    webSocketUrl = PLANETSCALE_HOST.test(host) ? onHost : localWebSocketUrl(host, options.sqlUrl),
+  } = options;
+  return webSocketUrl === undefined ? onHost : withAddress(webSocketUrl, `${host}:${port ?? 5432}`);
 }
 
 function startupOf(

@@ -188,16 +188,7 @@ export class PlanetscaleConnection implements Connection {
     const step = stepOf(text);
     const before = this.#transaction;
     if (before === "failed" && step !== "rolls back" && step !== "begins") {
-      // Its work is done, and an error here would replace the one that caused it.
-      if (step === "rolls back part") return { rows: [], fields: [], rowsAffected: 0 };
-      if (step === "commits") this.#transaction = "idle";
-      throw clientFailure(
-        "PlanetScale rolled back the whole transaction when an earlier statement failed. Nothing more can run or be " +
-          "committed in it: roll back, and begin again",
-        "ROLLED_BACK",
-        "connecting",
-        "usable",
-      );
+      return this.#answerAfterRollback(step);
     }
     const sent = stateOf(this.#session);
     if (step === "commits" && before === "open") this.#transaction = "ending";
@@ -207,10 +198,7 @@ export class PlanetscaleConnection implements Connection {
       leavesNoSessionState(text);
     try {
       const answer = await this.#send(query, options);
-      if (stateOf(this.#session).inTransaction) this.#transaction = "open";
-      else if (sent.inTransaction || step === "commits" || step === "rolls back") {
-        this.#transaction = "idle";
-      }
+      this.#afterAnswer(step, sent);
       return answer;
     } catch (error) {
       let failure = toFailure(error);
@@ -220,6 +208,28 @@ export class PlanetscaleConnection implements Connection {
       }
       if (failure.connection === "broken") this.#markBroken(failure);
       throw failure;
+    }
+  }
+
+  /** Answers a statement in a transaction that PlanetScale has already rolled back. Nothing is sent. */
+  #answerAfterRollback(step: TransactionStep | undefined): Answer {
+    // Its work is done, and an error here would replace the one that caused it.
+    if (step === "rolls back part") return { rows: [], fields: [], rowsAffected: 0 };
+    if (step === "commits") this.#transaction = "idle";
+    throw clientFailure(
+      "PlanetScale rolled back the whole transaction when an earlier statement failed. Nothing more can run or be " +
+        "committed in it: roll back, and begin again",
+      "ROLLED_BACK",
+      "connecting",
+      "usable",
+    );
+  }
+
+  /** Updates the state of the transaction after a statement has succeeded. */
+  #afterAnswer(step: TransactionStep | undefined, sent: SessionState): void {
+    if (stateOf(this.#session).inTransaction) this.#transaction = "open";
+    else if (sent.inTransaction || step === "commits" || step === "rolls back") {
+      this.#transaction = "idle";
     }
   }
 

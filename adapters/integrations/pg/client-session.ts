@@ -129,8 +129,10 @@ export class ClientSession implements HoldingClient {
   /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
   #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
     const { own } = this, { catalog } = this.#group;
-    const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> =>
-      this.#send(this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) });
+    const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> => {
+      this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) };
+      return this.#send(this.#running);
+    };
     if (own.reservation || needs.connection || needs.readsSequence) return send();
     if (this.#staysOnPrimary && !this.#sendsSettings) return send();
     const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
@@ -395,9 +397,9 @@ export class ClientSession implements HoldingClient {
     if (isUnusable) void reservation?.release(true);
     const isLost = isUnusable || (reservation?.isLost ?? !isRejection(error));
     if (!isLost || applied.local?.hasClosed) return;
-    const isPrerequisite = plan.control?.movesBoundary || needs.commands?.some(Boolean) ||
-      hasEffects(needs.effects);
-    if (isPrerequisite || state.isNeeded && reservation) return this.#loseWith(plan, error);
+    if (isPrerequisite(plan, needs) || state.isNeeded && reservation) {
+      return this.#loseWith(plan, error);
+    }
     own.unreserve();
     const isAnswered = own.lease && isHoldfastError(error) && error.sqlState !== undefined;
     if (!isAnswered && needs.names.length > 0) own.mayHaveLost(needs.names, error);
@@ -447,4 +449,9 @@ export class ClientSession implements HoldingClient {
     if (this.#loss && hadLocks) nextTick(report);
     this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
+}
+
+/** Whether later statements may rely on this one: it begins or ends a transaction, or leaves session state. */
+function isPrerequisite({ control }: Plan, { commands, effects }: SessionNeeds): boolean {
+  return control?.movesBoundary || commands?.some(Boolean) || hasEffects(effects);
 }

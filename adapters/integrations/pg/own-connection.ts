@@ -284,8 +284,10 @@ export class OwnConnection extends LeaseOwner {
   /** Gives up, between statements, what the client no longer needs. */
   settle(isReleased: boolean): void {
     const { state, reservation } = this, group = this.#group;
-    if (isReleased && this.#timer) this.#stopTimer();
-    if (isReleased) this.stays = state.hasDefinedState = false;
+    if (isReleased) {
+      if (this.#timer) this.#stopTimer();
+      this.stays = state.hasDefinedState = false;
+    }
     // Leave one connection for other callers.
     if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
     if (reservation === undefined) return this.review();
@@ -297,7 +299,13 @@ export class OwnConnection extends LeaseOwner {
     state.sets ||= reservation.isTainted && state.unchecked.size > 0;
     const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
-    if (!state.isPresent && !mayBeOpen) return this.unreserve();
+    if (!state.isPresent && !mayBeOpen) this.unreserve();
+    else this.#verifyState(reservation, isReleased);
+  }
+
+  /** Checks that a session that stays reserved is alive, and still holds its locks and other resources. */
+  #verifyState(reservation: Reservation, isReleased: boolean): void {
+    const { state } = this, group = this.#group;
     // The reservation would report it only after the pool has handed the client out again.
     if (this.lease?.connection.usable === false && state.isPresent) {
       const error = new Error(LOST);
@@ -311,7 +319,7 @@ export class OwnConnection extends LeaseOwner {
   }
 
   keeps(because: CloseReason): boolean {
-    const { state, lease, endpoint, running } = this;
+    const { state, lease, endpoint } = this;
     if (lease === undefined || endpoint === undefined) return false;
     const { usable, endedBy } = lease.connection;
     const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
@@ -320,6 +328,16 @@ export class OwnConnection extends LeaseOwner {
       this.#isOutdated ||= because !== "idle" || this.pool?.watch.isPaused?.() === true;
       return true;
     }
+    this.#noteLoss(endpoint, endedBy);
+    this.disown();
+    // Before the next checkout, but after a reservation has reported its own loss.
+    (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
+    return false;
+  }
+
+  /** Reports the known state that ends with the connection, or records the names that may have left state. */
+  #noteLoss(endpoint: HealthEndpoint, endedBy: Failure | undefined): void {
+    const { state, running } = this;
     const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
     if (state.isPresent && !this.reservation) {
       this.mayHaveLost([], error, fatal);
@@ -334,10 +352,6 @@ export class OwnConnection extends LeaseOwner {
     // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
     const isUndone = running?.isPlainRead || this.applied.isOnSession;
     if (isUndone && running?.names.length) this.mayHaveLost(running.names, error, fatal);
-    this.disown();
-    // Before the next checkout, but after a reservation has reported its own loss.
-    (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
-    return false;
   }
 
   override review(): void {

@@ -102,14 +102,7 @@ export class ChunkReader {
     this.#isReading = false;
     if (!this.#isSynced) return;
     try {
-      const { isQuery, name } = this.#cursor;
-      if (this.#ownsTransaction) await this.#run(this.#hasFailed ? "rollback" : "commit");
-      else if (this.#isDescribed && !this.#hasFailed) {
-        if (isQuery) await this.#run(`close ${name}`);
-        if (this.#idleTimeout) {
-          await this.#run(`set local ${IDLE_TIMEOUT} = '${this.#idleTimeout}'`);
-        }
-      }
+      for (const text of this.#closingStatements()) await this.#run(text);
     } catch (error) {
       this.#fail(error);
     }
@@ -117,6 +110,16 @@ export class ChunkReader {
     // round trip would, so that it does not arrive before `close()` is listening.
     if (this.#hasFailed) setImmediate(this.#end);
     else this.#end();
+  }
+
+  /** The statements that end the cursor's own transaction, or leave the application's transaction as it was. */
+  #closingStatements(): string[] {
+    if (this.#ownsTransaction) return [this.#hasFailed ? "rollback" : "commit"];
+    if (!this.#isDescribed || this.#hasFailed) return [];
+    const { isQuery, name } = this.#cursor;
+    const texts = isQuery ? [`close ${name}`] : [];
+    if (this.#idleTimeout) texts.push(`set local ${IDLE_TIMEOUT} = '${this.#idleTimeout}'`);
+    return texts;
   }
 
   async #open(): Promise<void> {

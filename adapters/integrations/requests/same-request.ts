@@ -91,7 +91,10 @@ export async function inRequest<T>(
   const adopt = (opened: Session): Session => {
     scoped.checkRuntime(opened);
     const session = forRequest(opened, request, scoped.get());
-    if (objects.length > 0) request.sessions.push(own = session);
+    if (objects.length > 0) {
+      own = session;
+      request.sessions.push(session);
+    }
     return session;
   };
   try {
@@ -136,24 +139,40 @@ function findOuter(
   if (current === undefined) return {};
   const isEntry = around?.arrival.entry === wrapper;
   if (objects.length === 0) return isEntry ? {} : { outer: current, known: around };
-  if (around?.objects !== undefined) {
-    const { arrival } = around;
-    if (!isEntry && arrival.exchange && isCopy(exchange, arrival.exchange)) {
-      return { outer: current, known: around };
-    }
-    const outer = forSubrequest(current, arrival, wrapper, exchange);
-    if (outer !== undefined) return { outer, known: newRequest(arrival, true) };
-    // Visitors arrive at the entry, unless the request there was itself in doubt.
-    if (isEntry && arrival.withheld === undefined) return {};
-    const withheld = tenantOf(current, arrival);
-    return withheld && mayBeSubrequest(exchange, arrival) ? { withheld } : {};
-  }
-  // A `withSession` has no request to compare. It counts if it calls the handler, or may be awaiting it.
-  const isCaller = scoped.phase === "calling" ||
-    (scoped.phase === "awaiting"
-      ? !usesCallbacks(exchange) || isLocal(exchange)
-      : !wrapper.hasSettings && isLocal(exchange));
+  if (around?.objects !== undefined) return insideRequest(current, around, wrapper, exchange);
+  const isCaller = isCalledByWithSession(scoped, wrapper, exchange);
   return isCaller && !isEntry && current.defaults.withoutTenant !== true ? { outer: current } : {};
+}
+
+/** What an unknown request object inherits in the context of `around`: it is a copy, a subrequest or another visitor's. */
+function insideRequest(
+  current: Session,
+  around: KnownRequest,
+  wrapper: Wrapper,
+  exchange: Exchange,
+): Inheritance {
+  const { arrival } = around;
+  const isEntry = arrival.entry === wrapper;
+  if (!isEntry && arrival.exchange && isCopy(exchange, arrival.exchange)) {
+    return { outer: current, known: around };
+  }
+  const outer = forSubrequest(current, arrival, wrapper, exchange);
+  if (outer !== undefined) return { outer, known: newRequest(arrival, true) };
+  // Visitors arrive at the entry, unless the request there was itself in doubt.
+  if (isEntry && arrival.withheld === undefined) return {};
+  const withheld = tenantOf(current, arrival);
+  return withheld && mayBeSubrequest(exchange, arrival) ? { withheld } : {};
+}
+
+/** A `withSession` has no request to compare. It counts if it calls the handler, or may be awaiting it. */
+function isCalledByWithSession(
+  { phase }: CurrentSession<Session>,
+  wrapper: Wrapper,
+  exchange: Exchange,
+): boolean {
+  if (phase === "calling") return true;
+  if (phase === "awaiting") return !usesCallbacks(exchange) || isLocal(exchange);
+  return !wrapper.hasSettings && isLocal(exchange);
 }
 
 /** What a new request inherits in the context of another. `undefined`: nothing, as it is not known to be a subrequest. */

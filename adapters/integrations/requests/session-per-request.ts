@@ -18,8 +18,8 @@ import {
   headerFor,
   type ResponseHeader,
 } from "./bookmark-carrier.ts";
-import { dropsBookmark, isThrownResponse, warnOfDroppedBookmark } from "./dropped-bookmark.ts";
-import { contextIn, headersOf, isPlainResponse, responseWith, withHeader } from "./exchange.ts";
+import { BookmarkDelivery } from "./bookmark-delivery.ts";
+import { contextIn, headersOf, responseWith, withHeader } from "./exchange.ts";
 import {
   type Exchange,
   exchangeOf,
@@ -28,9 +28,7 @@ import {
   runFastifyHook,
   runFastifyRoute,
 } from "./frameworks.ts";
-import { h3EventIn, runH3Handler } from "./h3.ts";
 import { withBodyIn } from "./lazy-body.ts";
-import { addHeaderTo } from "./node-response.ts";
 import {
   hasSettings,
   refuseRequest,
@@ -201,9 +199,10 @@ interface Invocation {
 async function handle(
   db: Holdfast,
   { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
-  { args, exchange, adopt }: Invocation,
+  invocation: Invocation,
   handler: () => Promise<unknown>,
 ): Promise<unknown> {
+  const { args, exchange, adopt } = invocation;
   const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
   const headerOf = carrier === "none" ? undefined : headersOf(exchange.request);
   const carried = headerOf && carriedBy(headerOf, carrier);
@@ -217,54 +216,43 @@ async function handle(
     if (!hasSettings(defaults)) throw error;
     return await refuseRequest(error, exchange, args);
   }
-  const { incoming, response, hono, koa } = exchange;
+  const { response, hono, koa } = exchange;
   const run = db.scoped().keeping(session);
-  const header = () => headerOf && headerOfSession(session, carrier, carried);
-  // Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header.
-  const bookmarks = carrier === "none" ? undefined : session.internals.bookmarks;
-  const isOutermost = bookmarks?.isCarried === false;
-  if (isOutermost && headerOf) bookmarks.isCarried = true;
-  const onMissed = (): void => {
-    if (isOutermost && session.hasWritten) warnOfDroppedBookmark(db);
-  };
-  if (response !== undefined) {
-    if (exchange.ownsRequest === true || incoming === args[0]) emitIn(db, session, incoming);
-    if (run !== undefined) emitIn(db, session, response);
-    if (headerOf !== undefined) addHeaderTo(response, header, onMissed);
-  }
-  const h3 = headerOf && h3EventIn(args);
+  const delivery = carrier === "none" ? undefined : new BookmarkDelivery(
+    db,
+    session,
+    invocation,
+    headerOf && (() => headerOfSession(session, carrier, carried)),
+  );
+  if (response !== undefined) emitEventsIn(db, session, invocation, run !== undefined);
+  if (delivery !== undefined) handler = delivery.attach(handler);
   let result: unknown;
   try {
-    result = await db.runIn(
-      session,
-      h3 ? () => runH3Handler(handler, h3, header, onMissed) : handler,
-    );
+    result = await db.runIn(session, handler);
   } catch (thrown) {
-    if (response !== undefined) throw thrown;
-    if (headerOf && isPlainResponse(thrown)) {
-      const added = await header();
-      // oxlint-disable-next-line typescript/only-throw-error -- as the handler did
-      throw added ? responseWith(thrown, added) : thrown;
-    }
-    if (isThrownResponse(thrown)) onMissed();
-    throw thrown;
+    const added = await delivery?.headerForThrown(thrown);
+    // oxlint-disable-next-line typescript/only-throw-error -- as the handler did
+    throw added ? responseWith(thrown as Response, added) : thrown;
   } finally {
-    if (isOutermost && response === undefined) bookmarks.isCarried = false;
+    delivery?.end();
   }
   // The middleware of Hono and Koa leaves the response in the context.
-  const isInContext = hono?.finalized === true && (result === undefined || result === hono);
+  const isInContext = hono !== undefined && hasResponseInContext(hono, result);
   if (isInContext) result = hono.res;
   if (run !== undefined) {
     readIn(run, koa?.body);
     result = withBodyIn(run, result);
   }
-  if (bookmarks?.own.hasWritten && (response ?? h3) === undefined) {
-    if (dropsBookmark(result, exchange.request, args)) onMissed();
-    const added = await header();
+  if (delivery?.isDueInResult) {
+    const added = await delivery.headerForResult(result);
     if (added !== undefined) result = withHeader(result, added, args);
   }
   if (isInContext) respond(hono, result as Response);
   return result;
+}
+
+function hasResponseInContext(hono: NonNullable<Exchange["hono"]>, result: unknown): boolean {
+  return hono.finalized === true && (result === undefined || result === hono);
 }
 
 /**
@@ -281,6 +269,17 @@ function headerOfSession(
   );
 }
 
+/** Binds the events of a `node:http` request to `session`, if the request is the handler's, and optionally its response's. */
+function emitEventsIn(
+  db: Holdfast,
+  session: Session,
+  { args, exchange: { ownsRequest, incoming, response } }: Invocation,
+  includesResponse: boolean,
+): void {
+  if (ownsRequest === true || incoming === args[0]) emitIn(db, session, incoming);
+  if (includesResponse) emitIn(db, session, response);
+}
+
 const SESSIONS: unique symbol = Symbol("holdfast.sessions");
 
 /**
@@ -291,6 +290,7 @@ const SESSIONS: unique symbol = Symbol("holdfast.sessions");
 function emitIn(db: Holdfast, session: Session, target: unknown): void {
   const emitter = target as { emit: AnyHandler; [SESSIONS]?: Map<Holdfast, Session> };
   const { emit } = emitter;
-  const sessions = (emitter[SESSIONS] ??= new Map<Holdfast, Session>()).set(db, session);
+  const sessions = emitter[SESSIONS] ??= new Map<Holdfast, Session>();
+  sessions.set(db, session);
   emitter.emit = (...args) => db.runIn(sessions.get(db) ?? session, () => emit.apply(target, args));
 }

@@ -37,13 +37,7 @@ export async function readText(
   limits: HttpApiLimits,
   isLengthEnforced = false,
 ): Promise<string> {
-  const encoding = request.headers.get("content-encoding") ?? "identity";
-  if (!/^(?:identity)?$/i.test(encoding.trim())) {
-    throw new Refusal(
-      "MALFORMED",
-      "The body is compressed (content-encoding): send it uncompressed",
-    );
-  }
+  refuseCompressed(request);
   const { maxBodyBytes, bodyTimeoutMs } = limits;
   const tooLarge = () =>
     new Refusal("TOO_LARGE", `A request body may have at most ${maxBodyBytes} bytes`);
@@ -81,6 +75,16 @@ export async function readText(
     throw error;
   } finally {
     endWait?.("done");
+  }
+}
+
+function refuseCompressed(request: Request): void {
+  const encoding = request.headers.get("content-encoding") ?? "identity";
+  if (!/^(?:identity)?$/i.test(encoding.trim())) {
+    throw new Refusal(
+      "MALFORMED",
+      "The body is compressed (content-encoding): send it uncompressed",
+    );
   }
 }
 

@@ -26,6 +26,7 @@ import {
   ExtendedScript,
   missingOn,
   setConfigText,
+  type SettingCommand,
   type Settings,
   withCallers,
 } from "./carried-settings.ts";
@@ -185,21 +186,20 @@ export class PerTransaction {
     this.#reservation = reservation;
     this.#client = client;
     this.#missing = missing;
-    this.#state = beginWith(this.#first = client.current);
+    this.#first = client.current;
+    this.#state = beginWith(this.#first);
   }
 
   /** Rejects with a `UsageError` if the settings would not have the right effect. */
   async run(plan: Plan, bound: BoundStatement, callers: Settings, send: Send): Promise<RunResult> {
-    const { control, classification: { statements, queryType } } = plan;
+    const { control, classification: { statements } } = plan;
     const { transactionState } = this.#reservation;
     const isIdle = transactionState === "idle";
     if (isIdle) {
       this.#unnoticed = undefined;
       this.#state = beginWith(this.#state.committed);
-      if (discardsAll(plan)) return await send(bound, callers);
-      if (!callers && differsInBlock(plan)) return await this.#runOutsideBlock(plan, bound, send);
-      // SAVEPOINT and the like only fail here.
-      if (control?.needsOther && statements === 1 && !callers) return await send(bound, undefined);
+      const running = this.#runIfBlockMatters(plan, bound, callers, send);
+      if (running !== undefined) return await running;
     }
     let settings = withCallers(this.#missingOf(this.#state.committed), callers);
     const onlyEnds = control?.endsOther === true && statements === 1;
@@ -209,11 +209,7 @@ export class PerTransaction {
       }
       this.#unnoticed = "applied";
     }
-    if (settings && this.#unnoticed) settings = { ...settings, isApplied: true };
-    // LOCK and SET TRANSACTION have to precede the transaction's snapshot.
-    else if (settings && !isIdle && !/^(?:select|insert|update|delete)$/.test(queryType)) {
-      settings = { ...settings, takesNoSnapshot: true };
-    }
+    if (settings) settings = this.#forConnector(settings, plan, isIdle);
     // With a holdfast session's settings, the core refuses such a text.
     const mayCross = !callers && control?.movesBoundary === true;
     const script = mayCross && statements > 1 ? new ExtendedScript(plan.text) : undefined;
@@ -233,6 +229,29 @@ export class PerTransaction {
     this.#state = this.#reservation.transactionState === "idle" ? beginWith(next.current) : next;
     if (this.#state.committed !== before) await this.#commitResets();
     return outcome;
+  }
+
+  /** Outside a transaction, starts a statement that would behave differently in a block. `undefined` for any other. */
+  #runIfBlockMatters(
+    plan: Plan,
+    bound: BoundStatement,
+    callers: Settings,
+    send: Send,
+  ): Promise<RunResult> | undefined {
+    if (discardsAll(plan)) return send(bound, callers);
+    if (callers) return undefined;
+    if (differsInBlock(plan)) return this.#runOutsideBlock(plan, bound, send);
+    // SAVEPOINT and the like fail outside a transaction, so they need no settings.
+    const onlyFails = plan.control?.needsOther && plan.classification.statements === 1;
+    return onlyFails ? send(bound, undefined) : undefined;
+  }
+
+  /** Adds the flags that tell the connector whether and how to apply the settings. */
+  #forConnector(settings: SessionSettings, plan: Plan, isIdle: boolean): SessionSettings {
+    if (this.#unnoticed) return { ...settings, isApplied: true };
+    if (isIdle || READS_OR_WRITES.test(plan.classification.queryType)) return settings;
+    // LOCK and SET TRANSACTION have to precede the transaction's snapshot.
+    return { ...settings, takesNoSnapshot: true };
   }
 
   async #runScript(script: ExtendedScript, bound: BoundStatement, send: Send): Promise<RunResult> {
@@ -264,23 +283,28 @@ export class PerTransaction {
       const next = command
         ? afterReset(state, command.names)
         : afterControl(state, statement, text, at === 0 && transactionState === "failed");
-      if (next !== state && command?.resets === false && !/\brole\s+none$/i.test(command.local)) {
-        throw this.#refusal(
-          "Nothing was sent: change them by a SET of its own outside a transaction, or use set local",
-        );
-      }
-      // An error would not show whether the script has come this far.
-      if (next !== state && !command && !isLast) {
-        throw this.#refusal(
-          "Nothing was sent: after a RESET of one, send COMMIT, ROLLBACK and savepoint statements by themselves",
-        );
-      }
+      if (next !== state) this.#refuseUntrackable(command, isLast);
       state = next;
       if (isLast && !hasSettings && control?.leavesOpen) {
         script?.add(end, this.#missingOf(state.current));
       }
     }
     return state;
+  }
+
+  /** Called for a statement that changes the carried settings. Throws if their new values could not be known. */
+  #refuseUntrackable(command: SettingCommand | undefined, isLast: boolean): void {
+    if (command?.resets === false && !/\brole\s+none$/i.test(command.local)) {
+      throw this.#refusal(
+        "Nothing was sent: change them by a SET of its own outside a transaction, or use set local",
+      );
+    }
+    // An error would not show whether the script has come this far.
+    if (!command && !isLast) {
+      throw this.#refusal(
+        "Nothing was sent: after a RESET of one, send COMMIT, ROLLBACK and savepoint statements by themselves",
+      );
+    }
   }
 
   async #runOutsideBlock(plan: Plan, bound: BoundStatement, send: Send): Promise<RunResult> {
@@ -389,6 +413,7 @@ const REQUIRED = /^(?:lock|declare|set local|set constraints)\b/;
 /** Spares other texts the lexer. */
 const KEYWORD =
   /\b(?:vacuum|cluster|reindex|repack|database|tablespace|subscription|system|prepared|lock|declare|set)\b/i;
+const READS_OR_WRITES = /^(?:select|insert|update|delete)$/;
 const WITHOUT_EFFECT =
   /^(?:client_min_messages|application_name|idle_in_transaction_session_timeout|jit\w*)$/;
 const FORMATS = /^(?:timezone|datestyle|intervalstyle|extra_float_digits|bytea_output)$/;
@@ -397,7 +422,7 @@ const FORMATS = /^(?:timezone|datestyle|intervalstyle|extra_float_digits|bytea_o
 function differsInBlock({ text, classification: { statements, queryType } }: Plan): boolean {
   if (statements !== 1) return false;
   if (queryType === "procedure") return !isBlockWhole(text);
-  if (/^(?:select|insert|update|delete)$/.test(queryType)) return false;
+  if (READS_OR_WRITES.test(queryType)) return false;
   if (isConcurrentDdl(text)) return true;
   if (!KEYWORD.test(text)) return false;
   const words = tokenize(text, "postgres").tokens.slice(0, 2).map((one) => one.text).join(" ");

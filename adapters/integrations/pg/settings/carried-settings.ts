@@ -72,23 +72,12 @@ export class CarriedSettings {
     for (const { name } of onlyResets ? changes : []) values.delete(name);
     const query = commands.find(({ tag }) => tag === "SELECT");
     const result = await evaluate(
-      query
-        ? { ...bound, text: onSession ? bound.text : query.local, protocol: "unnamed" }
-        : scriptOf(changes, onSession ? `${bound.text}\n; ` : undefined),
+      evaluationOf(bound, query, changes, onSession),
       withCallers(settingsOf(values), callers),
     );
     const row = result.rows[0] ?? [];
-    if (row.length !== changes.length) return undefined;
-    const hasRole = callers?.entries.at(-1)?.[0] === "role";
-    let dependsOnRole = false;
-    for (const [at, { name, resets }] of changes.entries()) {
-      const value = row[at];
-      if (typeof value !== "string" || value !== (ONLY_VALUES.get(name) ?? value)) return undefined;
-      dependsOnRole ||= (hasRole || values.has("role")) && name !== "role" && !resets;
-      // After its reset a custom setting still exists, which it may not on another connection.
-      if (resets && !name.includes(".")) values.delete(name);
-      else values.set(name, value);
-    }
+    if (!canCarry(row, changes)) return undefined;
+    const dependsOnRole = applyChanges(values, changes, row, callers);
     const next = settingsOf(values);
     if (next !== undefined && !isWithinLimits(next)) return undefined;
     // The role is applied last, so the login's own role must be allowed to set the others.
@@ -122,6 +111,43 @@ function changesOf(
     }
   }
   return changes;
+}
+
+/** The statement that makes the changes and returns the new values. `query` is set if `bound` calls `set_config()`. */
+function evaluationOf(
+  bound: BoundStatement,
+  query: SettingCommand | undefined,
+  changes: readonly Change[],
+  onSession: boolean,
+): BoundStatement {
+  if (query) return { ...bound, text: onSession ? bound.text : query.local, protocol: "unnamed" };
+  return scriptOf(changes, onSession ? `${bound.text}\n; ` : undefined);
+}
+
+/** Whether the evaluation has returned a value for each change, and each value may be carried. */
+function canCarry(row: RawRow, changes: readonly Change[]): boolean {
+  return row.length === changes.length && changes.every(({ name }, at) => {
+    const value = row[at];
+    return typeof value === "string" && value === (ONLY_VALUES.get(name) ?? value);
+  });
+}
+
+/** Writes the evaluated `row` into `values`. Returns whether a setting was changed while a role was set. */
+function applyChanges(
+  values: Map<string, string>,
+  changes: readonly Change[],
+  row: RawRow,
+  callers: Settings,
+): boolean {
+  const hasRole = callers?.entries.at(-1)?.[0] === "role";
+  let dependsOnRole = false;
+  for (const [at, { name, resets }] of changes.entries()) {
+    dependsOnRole ||= (hasRole || values.has("role")) && name !== "role" && !resets;
+    // A custom setting still exists after its reset, but may not exist on another connection. So its default is carried.
+    if (resets && !name.includes(".")) values.delete(name);
+    else values.set(name, row[at] as string); // checked by `canCarry`
+  }
+  return dependsOnRole;
 }
 
 /** A script is one transaction. It reads with `set_config()`, which fails if the role may not call that function. */

@@ -143,7 +143,8 @@ function totalOf(names: readonly string[], entries: Entries): Entry {
 function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Entry {
   const entry = emptyEntry(askedAt);
   entry.sets = key[0] === "c" && rows.length === 0;
-  for (const [, name, volatility, language, source, targets] of rows) {
+  for (const row of rows) {
+    const [, name, volatility, language, source, targets] = row;
     const isVolatile = volatility === "v", code = source ?? `${name}(`;
     // Dynamic SQL counts only in a volatile function, and so does code that cannot be searched.
     const { sets, holds } = effectsByKeywords(
@@ -158,12 +159,21 @@ function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Ent
     // A function that also unlocks is taken to need its lock only while it runs.
     entry.locks ||= /\blisten\b/i.test(code) ||
       /advisory_lock/i.test(code) && !/advisory_unlock/i.test(code);
-    // A trigger builds a table's name from its own table, its arguments, or a prefix in its source.
-    const built = targets && /execute/i.test(code) ? targets.replaceAll("\\000", " ") : "";
-    for (const next of namesIn(built, "p", "p", true)) entry.names.add(`${next}_`);
-    for (const next of namesIn(`${source ?? ""} ${built}`, isVolatile ? "w" : "r", "g", true)) {
-      entry.names.add(next).add(built ? next.replace(/^w(?=.+_$)/, "p") : next);
-    }
+    addUsedNames(entry.names, row);
   }
   return entry;
+}
+
+/** Adds the names that a function may use, which are looked up in turn. */
+function addUsedNames(
+  names: Set<string>,
+  [, name, volatility, , source, targets]: CatalogRow,
+): void {
+  const isVolatile = volatility === "v", code = source ?? name;
+  // A trigger builds a table's name from its own table, its arguments, or a prefix in its source.
+  const built = targets && /execute/i.test(code) ? targets.replaceAll("\\000", " ") : "";
+  for (const next of namesIn(built, "p", "p", true)) names.add(`${next}_`);
+  for (const next of namesIn(`${source ?? ""} ${built}`, isVolatile ? "w" : "r", "g", true)) {
+    names.add(next).add(built ? next.replace(/^w(?=.+_$)/, "p") : next);
+  }
 }

@@ -311,8 +311,12 @@ function checkValues(options: PostgresOptions, refuse: Refuse): void {
     const isConflict = credentials !== undefined && options[path] !== undefined;
     if (isConflict) refuse(path, "one", "no value with credentials");
   }
-  // In the startup message a NUL ends a value, and what follows would be read as another parameter.
-  const { database, user, password, applicationName } = options;
+  refuseNul(options, refuse);
+}
+
+/** In the startup message a NUL ends a value, and what follows would be read as another parameter. */
+function refuseNul(options: PostgresOptions, refuse: Refuse): void {
+  const { host, database, user, password, applicationName } = options;
   const connection = Object.entries(options.connection ?? {}).flat().map(String).join();
   const texts = { host, database, user, password, applicationName, connection };
   for (const [path, text] of Object.entries(texts)) {
@@ -325,16 +329,8 @@ function targetOf(
   url: UrlParts,
   problems: ConnectorProblem[],
 ): Target {
-  const { keepAliveMs = url.keepAliveMs ?? 60_000, statementTimeoutMs, tls = url.tls } = options;
-  const known = typeof tls === "object" || isTlsMode(tls) ? tls : undefined;
-  const isDirect = (options.tlsNegotiation ?? url.tlsNegotiation) === "direct";
-  const planFor = (host: string) =>
-    planTls(
-      known ?? (isHyperdriveHost(host) ? "disable" : undefined),
-      host,
-      isDirect,
-      url.credentials,
-    );
+  const { keepAliveMs = url.keepAliveMs ?? 60_000 } = options;
+  const planFor = tlsPlanner(options, url);
   const hosts = options.host === undefined ? url : { host: options.host };
   const port = String(options.port ?? url.port ?? "");
   const [address, ...others] = addressesOf({ ...hosts, port }, keepAliveMs, planFor, problems);
@@ -357,16 +353,39 @@ function targetOf(
     prepare: options.prepare ?? url.prepare ?? true,
     scalesToZero: options.scalesToZero ?? isKnownToScaleToZero(hosts.host ?? ""),
     followAt: options.followAt ?? (isFollowed ? hostPort : undefined),
-    startup: {
-      application_name: options.applicationName ?? url.applicationName ?? "holdfast",
-      ...(url.options === undefined ? {} : { options: url.options }),
-      ...url.settings,
-      ...(statementTimeoutMs === undefined ? {} : { statement_timeout: statementTimeoutMs }),
-      ...options.connection,
-    },
+    startup: startupOf(options, url),
     types: options.types ?? {},
     timestamp: options.timestamp,
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
+  };
+}
+
+/** Returns the function that chooses the TLS settings for each host. */
+function tlsPlanner(
+  options: PostgresOptions,
+  url: UrlParts,
+): (host: string) => ReturnType<typeof planTls> {
+  const { tls = url.tls } = options;
+  const known = typeof tls === "object" || isTlsMode(tls) ? tls : undefined;
+  const isDirect = (options.tlsNegotiation ?? url.tlsNegotiation) === "direct";
+  return (host) =>
+    planTls(
+      known ?? (isHyperdriveHost(host) ? "disable" : undefined),
+      host,
+      isDirect,
+      url.credentials,
+    );
+}
+
+/** The settings of the startup message. The options take precedence over the URL. */
+function startupOf(options: PostgresOptions, url: UrlParts): Target["startup"] {
+  const { statementTimeoutMs } = options;
+  return {
+    application_name: options.applicationName ?? url.applicationName ?? "holdfast",
+    ...(url.options === undefined ? {} : { options: url.options }),
+    ...url.settings,
+    ...(statementTimeoutMs === undefined ? {} : { statement_timeout: statementTimeoutMs }),
+    ...options.connection,
   };
 }

@@ -113,23 +113,15 @@ function withCheck(
   risk: Risk,
 ): Plan | undefined {
   const { statement, declared } = described;
-  const { params, hasRawStrings: raw, options: { prepare, mayStay, safety, transfer } } = step;
-  const { status, descriptions, types, cache, now } = context;
-  // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
-  const isAble = status.role !== undefined && descriptions.checksTypes && context.prepares &&
-    !types.isCustom && status.isUtf8;
-  // After the check, a utility statement such as DECLARE would find itself in a transaction block.
-  const isSuitable = prepare && mayStay !== false && params.length <= MAX_CHECKED_PARAMS &&
-    cache.preparedCount <= MAX_CHECKED_STATEMENTS && isQuery(step.text);
-  if (!isAble || !isSuitable || statement === undefined) return undefined;
+  const { params, hasRawStrings: raw } = step;
+  const { descriptions, types, cache, now } = context;
+  if (statement === undefined || !canCheck(step, context)) return undefined;
   if (cache.find(statement.key, params, now) !== undefined) return undefined;
   const cached = descriptions.find(statement.key, params, now);
   const isGuessed = cached === undefined;
   if (untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
-    // A trial costs the server far less. But it ends its request, and a write would get a subtransaction's ID.
-    const tried = safety === "read" && step.isAlone && !transfer &&
-      asTrial(step, described, [], context);
-    if (tried && tried.mode === "tried") return tried;
+    const tried = asTriedRead(step, described, context);
+    if (tried !== undefined) return tried;
   } else if (isGuessed) return undefined;
   const description = { ...statement.description, types: cached?.types ?? declared };
   const assumed = new Statement(statement.key, description);
@@ -154,6 +146,27 @@ function withCheck(
     return undefined;
   }
   return plan;
+}
+
+/** Whether both the connection and the statement allow a type check. */
+function canCheck(
+  { text, params, options: { prepare, mayStay } }: Step,
+  { status, descriptions, types, cache, prepares }: PlanningContext,
+): boolean {
+  // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
+  const isAble = status.role !== undefined && descriptions.checksTypes && prepares &&
+    !types.isCustom && status.isUtf8;
+  // After the check, a utility statement such as DECLARE would find itself in a transaction block.
+  const isSuitable = prepare && mayStay !== false && params.length <= MAX_CHECKED_PARAMS &&
+    cache.preparedCount <= MAX_CHECKED_STATEMENTS && isQuery(text);
+  return isAble && isSuitable;
+}
+
+/** A trial costs the server far less than a check. But it ends its request, and a write would get a subtransaction's ID. */
+function asTriedRead(step: Step, described: Plan, context: PlanningContext): Plan | undefined {
+  if (step.options.safety !== "read" || !step.isAlone || step.options.transfer) return undefined;
+  const trial = asTrial(step, described, [], context);
+  return trial?.mode === "tried" ? trial : undefined;
 }
 
 /** The values whose encoding depends on a type that is not declared. */

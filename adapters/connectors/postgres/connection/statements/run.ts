@@ -34,7 +34,7 @@ import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
-import { ENDS_SAVEPOINT, EXPLAIN, wasRight } from "./trial.ts";
+import { EXPLAIN, wasRight } from "./trial.ts";
 import {
   endSavepoint,
   hasCheckFailed,
@@ -85,34 +85,17 @@ export class Run implements Request {
     if (pipeline.state === "ended") {
       return this.lost(connectionFailure("CONNECTION_CLOSED", "answering"));
     }
-    const { isSequential } = pipeline.status;
     const first = steps[this.next] as Step; // `next` is in bounds
     first.isAlone = steps.length === 1 && pipeline.inTransaction;
     // A simple query cannot share a request with the release, and Hyperdrive gets one request at a time.
-    const before = first.isSimple && this.#sender.isHyperdrive && this.#sender.hasSavepoint &&
-        !ENDS_SAVEPOINT.test(first.text)
-      ? new Step(RELEASE, [], INTERNAL_QUERY)
-      : isSequential && stepBefore(this.#sender, first);
+    if (first.isSimple && this.#sender.isHyperdrive && this.#sender.needsRelease(first)) {
+      return this.#sendAfter(new Step(RELEASE, [], INTERNAL_QUERY));
+    }
+    const before = pipeline.status.isSequential ? stepBefore(this.#sender, first) : undefined;
     if (before) return this.#sendAfter(before);
     const isFollowUp = this.end > 0;
-    this.#from = this.end = this.next;
-    let checks = 0;
-    for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
-      const isFirst = this.end === this.next;
-      const readsDates = step.options !== COMMAND && !step.options.holdsSession;
-      if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
-      let plan: Plan;
-      try {
-        plan = (step.values && step.plan) ?? this.#sender.plan(step, this.#risk());
-      } catch (failure) {
-        if (isFirst) return this.#finish(failure as Failure); // always a `Failure`
-        break;
-      }
-      this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
-      this.end++;
-      if (isSequential || step.isSimple || plan.mode === "describe" || plan.trial) break;
-      if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
-    }
+    const failure = this.#writeSteps(steps.length > 1 || first.isAlone);
+    if (failure !== undefined) return this.#finish(failure);
     if (this.#sender.isHyperdrive) this.#noteSent();
     this.defersSync = first.options.holdsSession === true && this.end === steps.length;
     // Only PgBouncer gets a Flush alone: PgCat sends no response before a Sync.
@@ -123,6 +106,31 @@ export class Run implements Request {
     // Write a follow-up request at once, so that other callers cannot append theirs. If this run needed yet another
     // request, their statements would overtake it.
     if (isFollowUp) pipeline.writes.flush();
+  }
+
+  /** Writes as many steps as can share a request. Returns the failure if the first of them cannot be planned. */
+  #writeSteps(isInTransaction: boolean): Failure | undefined {
+    const { steps } = this;
+    const { isSequential } = this.#sender.status;
+    this.#from = this.end = this.next;
+    let checks = 0;
+    for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
+      const isFirst = this.end === this.next;
+      const readsDates = step.options !== COMMAND && !step.options.holdsSession;
+      if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
+      let plan: Plan;
+      try {
+        plan = (step.values && step.plan) ?? this.#sender.plan(step, this.#risk());
+      } catch (failure) {
+        if (isFirst) return failure as Failure; // always a `Failure`
+        break;
+      }
+      this.#sender.write(step, plan, isInTransaction);
+      this.end++;
+      if (isSequential || step.isSimple || plan.mode === "describe" || plan.trial) break;
+      if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
+    }
+    return undefined;
   }
 
   #noteSent(): void {
@@ -150,34 +158,44 @@ export class Run implements Request {
     // The statement ran, but deallocated the prepared BEGIN and COMMIT that follow it (26000; see `shared-sync.ts`). It
     // was therefore rolled back, and may run again.
     if (this.sharesSync && fields?.code === "26000" && this.steps[0]?.result) doubt = "outdated";
-    if (doubt !== "none" && sender.pipeline.last !== undefined) {
-      return this.#settle(notRun("usable"), 0);
+    if (doubt !== "none") {
+      if (sender.pipeline.last !== undefined) return this.#settle(notRun("usable"), 0);
+      if (this.#mayRestart) return this.#restart();
     }
-    if (doubt !== "none" && this.#mayRestart) {
-      this.#mayRestart = false;
-      this.next = 0;
-      return this.#undo(false, () => this.send());
-    }
-    if (error instanceof Failure) return this.#finish(error);
+    if (error !== undefined) return this.#afterError(error, doubt);
     const last = this.steps[this.next];
-    if (error?.position && last?.plan?.mode === "explained") {
-      error = { ...error, position: `${Number(error.position) - EXPLAIN.length}` };
+    if (last?.plan !== undefined) {
+      if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
+      if (last.plan.mode === "describe") return this.#sendDescribed(last);
     }
-    const failure = error && serverFailure(error, "answering");
-    // A deadlock, a timeout or a cancel does not depend on the types.
-    if (last?.plan?.trial && last.types && !/^(?:40|5[578])/.test(error?.code ?? "")) {
-      return this.#afterTrial(last, last.plan, failure);
-    }
-    if (error && failure) {
-      if (last && hasCheckFailed(last, failure, sender.pipeline)) {
-        return this.#afterCheck(last, failure);
-      }
-      // The error has aborted the transaction, so only the whole transaction can be retried.
-      return this.#fail(last?.plan, doubt === "outdated" ? outdatedFailure(error) : failure);
-    }
-    if (last?.plan?.mode === "describe") return this.#sendDescribed(last);
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
+  }
+
+  /** Rolls back what the run has done, and sends it again from its first step. */
+  #restart(): void {
+    this.#mayRestart = false;
+    this.next = 0;
+    this.#undo(false, () => this.send());
+  }
+
+  /** Ends the run with the error, unless a trial or a type check has failed and the step can be sent again. */
+  #afterError(error: ServerFields | Failure, doubt: TypeStaleness): void {
+    if (error instanceof Failure) return this.#finish(error);
+    const last = this.steps[this.next];
+    if (error.position && last?.plan?.mode === "explained") {
+      error = { ...error, position: `${Number(error.position) - EXPLAIN.length}` };
+    }
+    const failure = serverFailure(error, "answering");
+    // A deadlock, a timeout or a cancel does not depend on the types.
+    if (last?.plan?.trial && last.types && !/^(?:40|5[578])/.test(error.code ?? "")) {
+      return this.#afterTrial(last, last.plan, failure);
+    }
+    if (last && hasCheckFailed(last, failure, this.#sender.pipeline)) {
+      return this.#afterCheck(last, failure);
+    }
+    // The error has aborted the transaction, so only the whole transaction can be retried.
+    this.#fail(last?.plan, doubt === "outdated" ? outdatedFailure(error) : failure);
   }
 
   /**

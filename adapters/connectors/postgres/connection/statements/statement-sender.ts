@@ -27,7 +27,7 @@ import { withNonce } from "./cache-nonce.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { type PlanningContext, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
-import type { Plan } from "./plan.ts";
+import type { ExecMode, Plan, Statement } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
@@ -113,6 +113,11 @@ export class StatementSender implements PlanningContext {
       : undefined;
   }
 
+  /** Whether a trial's savepoint has to be released before the step. */
+  needsRelease({ text }: Step): boolean {
+    return this.hasSavepoint && !ENDS_SAVEPOINT.test(text);
+  }
+
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
   plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
     const fitsNonce = !step.isSimple && step.params.length < MAX_PARAMS;
@@ -174,12 +179,7 @@ export class StatementSender implements PlanningContext {
       [values, declared] = withNonce(text, values, declared);
     }
     step.begin(statement);
-    if (this.hasSavepoint && !ENDS_SAVEPOINT.test(text)) {
-      // If the release fails, so does the statement.
-      if (mode === "simple") endSavepoint(this.pipeline, RELEASE, () => {});
-      else this.#writeCommand(step, RELEASE);
-    }
-    this.hasSavepoint = false;
+    if (this.hasSavepoint) this.#leaveSavepoint(step, plan);
     step.outputChange = facts.outputChange(params) ??
       (settings && setsZone(settings) ? "zone" : undefined);
     const isParsed = mode !== "prepared" && mode !== "simple";
@@ -199,6 +199,15 @@ export class StatementSender implements PlanningContext {
     }
     this.settings.sent(facts.changes, params, isInTransaction);
     if (mode !== "simple") this.#writeBind(step, plan, values);
+  }
+
+  #leaveSavepoint(step: Step, { mode }: Plan): void {
+    if (this.needsRelease(step)) {
+      // If the release fails, so does the statement.
+      if (mode === "simple") endSavepoint(this.pipeline, RELEASE, () => {});
+      else this.#writeCommand(step, RELEASE);
+    }
+    this.hasSavepoint = false;
   }
 
   /** Writes Parse, Describe and any type check. */
@@ -290,31 +299,44 @@ export class StatementSender implements PlanningContext {
   }
 
   /** Judges from a step's outcome whether its assumed types were wrong, and evicts suspect cache entries. */
-  doubt(
-    step: Step,
-    { mode, basis, statement }: Plan,
-    error: ServerFields | undefined,
-  ): TypeStaleness {
+  doubt(step: Step, plan: Plan, error: ServerFields | undefined): TypeStaleness {
     const { params, types, isBound, hasRawStrings: raw } = step;
-    // "invalid input syntax": a string may have been sent unquoted for a domain over JSON.
-    if (error?.code === "22P02" && !isBound && !raw) {
-      const isGuess = basis === "guessed" || mode === "checked";
-      const isSuspect = (types ?? statement?.description.types)?.some((type, i) =>
-        typeof params[i] === "string" &&
-        (isGuess ? isUserDefinedType(type) : this.types.missingFor(type) !== undefined)
-      );
-      if (isSuspect === true) {
-        this.types.ownTypes.hasFailedGuess = true;
-        return "perhaps";
-      }
+    const { mode, basis, statement } = plan;
+    // 22P02: "invalid input syntax".
+    if (error?.code === "22P02" && !isBound && this.#mayHaveMissedJsonDomain(step, plan)) {
+      this.types.ownTypes.hasFailedGuess = true;
+      return "perhaps";
     }
     if (basis === "certain" || statement === undefined) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
       return isWrong ? "perhaps" : "none";
     }
-    const code = error?.code ?? "";
-    if (isBound || (mode === "unnamed" && params.length === 0)) return "none";
+    if (error?.code === undefined || isBound) return "none";
+    return this.#doubtCachedTypes(step, mode, statement, error.code);
+  }
+
+  /** Whether a string may have been sent unquoted for a domain over JSON. */
+  #mayHaveMissedJsonDomain(
+    { params, types, hasRawStrings }: Step,
+    { mode, basis, statement }: Plan,
+  ): boolean {
+    if (hasRawStrings) return false;
+    const isGuess = basis === "guessed" || mode === "checked";
+    return (types ?? statement?.description.types ?? []).some((type, i) =>
+      typeof params[i] === "string" &&
+      (isGuess ? isUserDefinedType(type) : this.types.missingFor(type) !== undefined)
+    );
+  }
+
+  /** Judges the SQLSTATE with which the server has rejected the Parse or Bind of a statement with cached types. */
+  #doubtCachedTypes(
+    { params }: Step,
+    mode: ExecMode,
+    statement: Statement,
+    code: string,
+  ): TypeStaleness {
+    if (mode === "unnamed" && params.length === 0) return "none";
     // The statement's Parse was part of another caller's request, which failed.
     if (code === "26000" && mode === "prepared" && statement.name === "") return "outdated";
     if (OUTDATED.test(code)) {
