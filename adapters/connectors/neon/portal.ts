@@ -37,7 +37,8 @@ export async function runOnPortal(
       const { rows } = decode({ rows: texts as unknown as Row[], fields, rowsAffected: 0 });
       rows.forEach((row, at) => transfer.sink.push(row, rowBytes(texts[at] ?? [])));
     } catch (error) {
-      session.fail(failure = error as Failure);
+      failure = error as Failure;
+      session.fail(failure);
     }
   };
   // The rows of one WebSocket message are decoded together, and before the request settles.

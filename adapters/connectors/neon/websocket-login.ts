@@ -78,7 +78,7 @@ async function logIn(
     });
     opened.addEventListener("open", () => deadline.isReached = true);
     const client = clientOf(login, Client, opened);
-    client.neonConfig.pipelineConnect = isPipelined && "password";
+    client.neonConfig.pipelineConnect = isPipelined ? "password" : false;
     const refuse = (error: unknown): void => reject(loginFailure(error));
     client.on("error", refuse);
     client.connect().catch(refuse);
@@ -94,7 +94,8 @@ async function logIn(
         parameters.set(message.parameterName, message.parameterValue);
       } else if (message.name === "readyForQuery") {
         // Waiting for it costs a round trip, but guarantees that no statement was sent if the login is refused.
-        resolve(session = new WebSocketSession({ ...login, client, socket: opened, parameters }));
+        session = new WebSocketSession({ ...login, client, socket: opened, parameters });
+        resolve(session);
       }
     });
   });

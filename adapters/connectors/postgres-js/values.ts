@@ -169,7 +169,8 @@ export class ValueConverter {
       const hint = typeHint(params[i]);
       if (Array.isArray(value) && listed?.has(i) === true) {
         // A copy, because the same array may also be a parameter elsewhere.
-        this.#listItems.add(value = value.slice());
+        value = value.slice();
+        this.#listItems.add(value);
         this.hasListItems = true;
       }
       const sent = hint === 0 && isUntypedObject(value)

@@ -130,6 +130,7 @@ export class RemoteConnection implements Connection {
       try {
         return await this.#start(() => prepare(true), read);
       } catch (error) {
+        // Older releases name the unknown field only in their message, whose wording can no longer change.
         const isUnknown = error instanceof Failure && error.code === "MALFORMED" &&
           error.judged?.executed === "no" && error.message.includes("typed");
         if (!isUnknown) throw error;

@@ -88,7 +88,8 @@ export class RowEncoder {
     });
     const columnRows = rows as unknown[] as RawRow[];
     const types = new Map(columnRows.map(([name, type]) => [name, Number(type)]));
-    this.#localTime = new LocalTime(this.#zone = columnRows[0]?.[2] ?? "");
+    this.#zone = columnRows[0]?.[2] ?? "";
+    this.#localTime = new LocalTime(this.#zone);
     this.#types = this.#columns.map((column) => types.get(column) ?? 0);
     const ownTypes = this.#ownTypes = new UserDefinedTypes();
     const missing = (): number[] => this.#types.flatMap((type) => ownTypes.missingFor(type) ?? []);

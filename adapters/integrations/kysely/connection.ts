@@ -123,7 +123,10 @@ export class HoldfastConnection implements DatabaseConnection {
     // Other statements can run in the loop only if the transaction began before the stream.
     const begins = reserved?.transactionState === "idle";
     let fields: Result["fields"] = [], parsers: readonly PgColumnParser[] = [];
-    const onOpen = (first: Result) => parsers = columnParsers(fields = first.fields, this.#types);
+    const onOpen = (first: Result) => {
+      fields = first.fields;
+      parsers = columnParsers(fields, this.#types);
+    };
     const host = { ...(reserved ?? this.#session()).transferHost, onOpen };
     const rows: RawRow[] = [];
     // The caller declares the row type `R`, which is not checked at run time.

@@ -140,7 +140,10 @@ export class ClientGroup {
   caller(): NativeSession {
     const session = sessionOf(this.#db);
     let native = this.#callers.get(session);
-    if (native === undefined) this.#callers.set(session, native = this.#nativeOf(session));
+    if (native === undefined) {
+      native = this.#nativeOf(session);
+      this.#callers.set(session, native);
+    }
     return native;
   }
 
@@ -188,7 +191,8 @@ export class ClientGroup {
 
   /** Counts a client, and raises the holdfast client's default `pool.max` to one connection for each. */
   count(by: 1 | -1): void {
-    this.session.raiseDefaultPoolMax(this.usage.clients += by);
+    this.usage.clients += by;
+    this.session.raiseDefaultPoolMax(this.usage.clients);
   }
 
   /** Repeats a statement's `pg_cancel_backend()` call in the background, in case the first call arrives too early. */

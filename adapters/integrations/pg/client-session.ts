@@ -236,8 +236,9 @@ export class ClientSession implements HoldingClient {
         });
         return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
       };
-      const result = !isPinned &&
-        await this.#carried.change(commands, bound, { callers: settings, onSession }, evaluate);
+      const result = isPinned
+        ? undefined
+        : await this.#carried.change(commands, bound, { callers: settings, onSession }, evaluate);
       if (result && onSession) {
         await own.applied.noteSet(reservation, this.#optionsOf(bound, plan));
       }

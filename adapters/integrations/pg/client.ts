@@ -197,7 +197,7 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
 
     /** An `error` without a listener would end the process. Usually it is enough that the next query reports it. */
     override emit(event: string | symbol, ...args: unknown[]): boolean {
-      const connection = event === "error" && connectionOf(this);
+      const connection = event === "error" ? connectionOf(this) : undefined;
       if (!connection) return super.emit(event, ...args);
       const emit = (): boolean => super.emit(event, ...args);
       const isHeard = this.listenerCount(event) > 0;

@@ -134,10 +134,12 @@ export class RowEvents implements RowReceiver {
   }
 
   receive(step: RunningStep, rows: unknown[], fields: readonly Field[], bytes: number): void {
-    if ((this.#bytes += bytes) < MAX_HELD_BYTES) return;
+    this.#bytes += bytes;
+    if (this.#bytes < MAX_HELD_BYTES) return;
     if (this.step === undefined && this.#query.listenerCount?.("row") === 0) return;
     // A reservation may send its first statement again, which would repeat the rows.
-    if ((this.step ??= step) !== step) throw new Error(LOST);
+    this.step ??= step;
+    if (this.step !== step) throw new Error(LOST);
     this.#caller.runInAsyncScope(emitSafely, undefined, () => {
       if (rows !== this.#rows) {
         this.#emitCompleted(step);

@@ -410,7 +410,7 @@ export class OwnConnection extends LeaseOwner {
     if (this.isBusy) void this.reservation?.release(true);
     this.begin(false, false);
     this.#isEnded = true;
-    const watching = this.state.isNeeded && !this.lease && this.#watching;
+    const watching = this.state.isNeeded && !this.lease ? this.#watching : undefined;
     this.state.sets = this.state.holds = false;
     this.unreserve();
     // The end may close the holdfast client, which the question about a lost lock needs.

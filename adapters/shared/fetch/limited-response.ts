@@ -48,7 +48,11 @@ export async function limitedText(
     }
   }
   const whole = new Uint8Array(length);
-  for (const chunk of chunks.reverse()) whole.set(chunk, length -= chunk.length);
+  let offset = 0;
+  for (const chunk of chunks) {
+    whole.set(chunk, offset);
+    offset += chunk.length;
+  }
   return new TextDecoder().decode(whole);
 }
 

@@ -95,7 +95,8 @@ function urlsOf(
   let sources: Record<string, string> | undefined;
   const urls = (args.urls.length === 0 ? ["DATABASE_URL"] : args.urls).map((given) => {
     if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
-    const found = (files ??= new EnvFiles()).get(given) ?? new EnvFiles(".", [DEV_VARS]).get(given);
+    files ??= new EnvFiles();
+    const found = files.get(given) ?? new EnvFiles(".", [DEV_VARS]).get(given);
     if (found === undefined) {
       throw usageError(
         `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local, .env or .dev.vars of this folder`,

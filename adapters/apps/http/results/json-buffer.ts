@@ -29,7 +29,8 @@ export class JsonBuffer {
   }
 
   write(text: string): this {
-    if ((this.length += text.length) > this.#maxLength) throw new BufferFull();
+    this.length += text.length;
+    if (this.length > this.#maxLength) throw new BufferFull();
     this.text += text;
     return this.text.length > CHUNK_BYTES ? this.flush() : this;
   }

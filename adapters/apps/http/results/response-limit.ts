@@ -107,12 +107,14 @@ export class ResponseLimit implements ResultLimit {
       const json = excess === undefined && bytes <= this.maxRowBytes &&
         encode(decode(bytes > CHUNK_BYTES), write, maxResultBytes - length);
       if (json) {
-        if ((length += json.length) > MAX_HEAP_LENGTH) json.flush();
+        length += json.length;
+        if (length > MAX_HEAP_LENGTH) json.flush();
         return length <= (this.#maxStored ?? -1) ? decode(false) : json as unknown as Row;
       }
       excess ??= TOO_MANY_BYTES;
       if (this.#terms.isStream === true) return excess;
-      if ((discarded += bytes) > MAX_DISCARDED_BYTES) {
+      discarded += bytes;
+      if (discarded > MAX_DISCARDED_BYTES) {
         const executed = this.#maxStored === undefined ? this.#terms.ifCancelled() : "no";
         if (executed !== undefined) throw this.refuse(executed, excess);
         discarded = -Infinity;
@@ -202,7 +204,8 @@ export class ResponseLimit implements ResultLimit {
     for (const [index, result] of (isOne ? [results] : results).entries()) {
       const rows = this.rowsOf(result, index, "yes");
       const head = rowText(this.#format.head(result, index)).slice(0, -1);
-      if ((room -= head.length) < 0) throw tooLarge(TOO_MANY_BYTES, "yes");
+      room -= head.length;
+      if (room < 0) throw tooLarge(TOO_MANY_BYTES, "yes");
       out.write(`${index > 0 ? "," : ""}${head},"rows":[`);
       for (const [at, row] of rows.entries()) out.write(at > 0 ? "," : "").append(row);
       out.write("]}");

@@ -63,7 +63,10 @@ function readSource(
     await rolledBack(session, own, async (tx) => {
       const read = async (): Promise<void> => {
         await keepReadOnly(tx, body);
-        await streamRows(tx, body, own, (row) => (hasRows = true, onRow(row)));
+        await streamRows(tx, body, own, (row) => {
+          hasRows = true;
+          return onRow(row);
+        });
       };
       await (checked ? withAdvisoryUnlock(tx, checked.callsUnknown === true, read) : read())
         .catch((error: Error) => {

@@ -211,7 +211,9 @@ export class WorkerSocket {
   }
 
   async #send(): Promise<void> {
-    // Lets the read deliver what has already arrived. If it takes longer, the statement is sent, and counts as sent.
+    // Lets the read deliver an end of the session that has already arrived. There is no event to wait for: on a healthy
+    // socket the read stays pending, and a stream cannot report that it is empty. So the read gets two turns of the event
+    // loop. If it takes longer, the statement is sent and counts as sent, which is safe.
     if (this.isHoldingBack) await nextTurn().then(nextTurn);
     this.isHoldingBack = false;
     for (let write = this.#writes[0]; write !== undefined; write = this.#writes[0]) {

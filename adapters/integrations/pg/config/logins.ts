@@ -25,6 +25,7 @@ import { isHyperdriveHost, warnOfCache } from "../../../shared/postgres/config/h
 import type { LoginQuery } from "../../../shared/postgres/config/options.ts";
 import { formatHostPort } from "../../../shared/postgres/config/primary-conninfo.ts";
 import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
+import { tlsMessages } from "../../../shared/postgres/protocol/failure.ts";
 import { opener } from "../../../connectors/postgres/connector/open.ts";
 import { connectorTo } from "../../../connectors/postgres/postgres.ts";
 
@@ -162,7 +163,7 @@ export class ServerLogin {
   }
 
   toError(failure: Failure): Error {
-    const own = failure.code === CREDENTIALS_FAILED && this.#credentialsError;
+    const own = failure.code === CREDENTIALS_FAILED ? this.#credentialsError : undefined;
     return own instanceof Error ? own : toConnectError(failure, this.#current().resolved);
   }
 
@@ -243,10 +244,9 @@ function toConnectError(cause: Failure, { host, port }: Resolved): Error {
     const fields = { errno: -number, code, syscall: "connect", ...place };
     return error(`connect ${code} ${Object.values(place).join(":")}`, fields);
   }
-  // Only the text of the TLS error: the driver's advice is about its own options.
-  const [, ofTls] =
-    /^The connection failed \(\w+\): (.*?)(?:\. Give its |$)/s.exec(cause.message) ?? [];
-  return toFatalError(cause, cause) ?? error(ofTls ?? cause.message, { code: cause.code });
+  // The driver's message for a TLS error recommends options that a configuration of `pg` does not have.
+  const message = tlsMessages.get(cause) ?? cause.message;
+  return toFatalError(cause, cause) ?? error(message, { code: cause.code });
 }
 
 /** The driver's default. The probes find a dead connection, and a program cannot observe them otherwise. */

@@ -204,7 +204,8 @@ export class PoolServer {
 
   readonly #current = (): Server => {
     if (this.#latest === undefined) {
-      this.#report(this.#latest = resolve(this.#options));
+      this.#latest = resolve(this.#options);
+      this.#report(this.#latest);
       this.#key = destinationKey(this.#latest);
     } else if (this.#options.Client === undefined) this.#follow(resolve(this.#options));
     return this.#latest;

@@ -63,7 +63,10 @@ export class Catalog {
   effectsOf(names: readonly string[]): HiddenEffects | undefined {
     const { totals, entries } = this.#cache;
     let total = totals.get(names);
-    if (total === undefined) totals.set(names, total = totalOf(names, entries));
+    if (total === undefined) {
+      total = totalOf(names, entries);
+      totals.set(names, total);
+    }
     const ageMs = epochMs() - total.askedAt;
     if (ageMs < MAX_AGE_MS || total.askedAt > 0 && this.isPaused) return total;
     if (ageMs > 2 * MAX_AGE_MS) return undefined;

@@ -38,7 +38,7 @@ export function namesOf(plan: Plan, except?: string): readonly string[] {
   // A quote after a backslash may or may not end its string.
   let runs = effects.length === 0, isCode = HAS_CODE.test(bare) || text.includes("\\'");
   const key = runs && !isCode ? intent + calls.join() + bare : undefined;
-  const known = key && similar.get(key);
+  const known = key ? similar.get(key) : undefined;
   if (known) return known;
   for (const one of effects) {
     const statement = text.slice(one.start, one.end);

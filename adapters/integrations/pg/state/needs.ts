@@ -58,7 +58,10 @@ const NEEDS = new WeakMap<Plan, SessionNeeds>();
 /** Analyses a statement's text. In case of doubt, it is assumed to need a reserved connection and to leave session state. */
 export function needsOf(plan: Plan): SessionNeeds {
   let needs = NEEDS.get(plan);
-  if (needs === undefined) NEEDS.set(plan, needs = analyse(plan));
+  if (needs === undefined) {
+    needs = analyse(plan);
+    NEEDS.set(plan, needs);
+  }
   return needs;
 }
 

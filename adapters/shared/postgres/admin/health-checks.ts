@@ -82,7 +82,8 @@ export class HealthChecks {
   }
 
   place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
-    return (this.#positionQuery ??= new PositionQuery(this.runOptionalQuery)).run(reach);
+    this.#positionQuery ??= new PositionQuery(this.runOptionalQuery);
+    return this.#positionQuery.run(reach);
   }
 
   /** Removes the check that is due before the next statement. An open transaction needs none. */

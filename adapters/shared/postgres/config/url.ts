@@ -125,5 +125,6 @@ function readParameter(
 }
 
 function set(parts: UrlParts, name: string, value: string): void {
-  (parts.settings ??= {})[name] = value;
+  parts.settings ??= {};
+  parts.settings[name] = value;
 }

@@ -57,10 +57,15 @@ export function connectFailure(code: string, message?: string): Failure {
   return connectionFailure(code, "connecting", message);
 }
 
+/** For a failure of TLS, the runtime's own message, without the driver's advice. `holdfast/pg` reports only that. */
+export const tlsMessages: WeakMap<Failure, string | undefined> = new WeakMap();
+
 /** The failure of a statement that was never sent, because its connection had already ended. */
 export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
   if (endedBy === undefined) return connectFailure("CONNECTION_ENDED");
-  return changed(endedBy, { phase: "connecting", connection: "broken" });
+  const failure = changed(endedBy, { phase: "connecting", connection: "broken" });
+  tlsMessages.set(failure, tlsMessages.get(endedBy));
+  return failure;
 }
 
 /** Codes of a certificate that is not signed by a trusted authority, as at Supabase, Heroku and Railway. */
@@ -79,14 +84,13 @@ export function socketFailure(error: unknown, phase: FailurePhase = "connecting"
     return requestLimit(error) ??
       new Failure({ origin: "network", phase, message, connection: "broken" });
   }
-  const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code);
-  const reason = isTls && error instanceof Error ? `: ${error.message}` : "";
+  if (MESSAGES[code] !== undefined) return connectionFailure(code, phase);
+  const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code) && error instanceof Error;
+  const reason = isTls ? `: ${error.message}` : "";
   const detail = UNKNOWN_AUTHORITY.test(code) ? `${reason}. ${TRUST}` : reason;
-  return connectionFailure(
-    code,
-    phase,
-    MESSAGES[code] ?? `The connection failed (${code})${detail}`,
-  );
+  const failure = connectionFailure(code, phase, `The connection failed (${code})${detail}`);
+  if (isTls) tlsMessages.set(failure, error.message);
+  return failure;
 }
 
 /** The error's code. Happy Eyeballs fails with one error per address, of which the first is used. */

@@ -82,7 +82,8 @@ export class Framer {
     }
     this.#toDiscard = whole - have;
     this.#have = 0;
-    this.#handle(this.#partial, 0, this.#size = have);
+    this.#size = have;
+    this.#handle(this.#partial, 0, have);
     this.#retained = undefined;
     return to;
   }

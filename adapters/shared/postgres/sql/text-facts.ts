@@ -78,6 +78,9 @@ const known = /* @__PURE__ */ new TextCache<TextFacts>(MAX_CACHED_TEXT);
 
 export function factsOf(text: string): TextFacts {
   let facts = known.get(text);
-  if (facts === undefined) known.set(text, facts = new TextFacts(text));
+  if (facts === undefined) {
+    facts = new TextFacts(text);
+    known.set(text, facts);
+  }
   return facts;
 }

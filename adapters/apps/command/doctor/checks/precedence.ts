@@ -26,7 +26,13 @@ export function precedence(
 
 function memberOf({ role: report, urlHost }: InspectedServer): Member {
   const { generation, system } = report;
-  const said = { report, at: 0 };
+  const lastReport = { report, at: 0 };
   // The rule reads no other field.
-  return { endpoint: { id: urlHost.name }, generation, system, said, load: freshLoad() } as Member;
+  return {
+    endpoint: { id: urlHost.name },
+    generation,
+    system,
+    said: lastReport,
+    load: freshLoad(),
+  } as Member;
 }

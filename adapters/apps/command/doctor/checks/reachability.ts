@@ -86,6 +86,7 @@ function loginErrorFinding(urlHost: UrlHost, failure: Failure, time: string): Do
   if (refusal === "noServer" || NO_SERVER.test(message)) {
     return finding("no-server", [server], { server, reason });
   }
+  // PostgreSQL has no SQLSTATE of its own for a refusal by pg_hba.conf, so only the server's message tells.
   if (message.includes("pg_hba.conf")) {
     if (/no encryption|SSL off/i.test(message)) {
       return finding("tls-demanded", [server], { server, reason });

@@ -102,7 +102,8 @@ export class StatementCache {
 
   newName(): string {
     // `join` gives a flat string. Every Bind reads the name by character, which is slower in the rope that `+` creates.
-    return [this.#prefix ??= newStatementPrefix(), (++this.#names).toString(36)].join("");
+    this.#prefix ??= newStatementPrefix();
+    return [this.#prefix, (++this.#names).toString(36)].join("");
   }
 
   /** Marks the statement as not prepared, and queues its Close. */

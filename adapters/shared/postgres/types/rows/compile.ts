@@ -94,7 +94,8 @@ function compile(source: string): unknown {
     const factory = new Function("malformed", "viewOf", `"use strict"; ${source}`) as (
       ...helpers: unknown[]
     ) => unknown;
-    compiled.set(source, made = factory(malformed, viewOf));
+    made = factory(malformed, viewOf);
+    compiled.set(source, made);
   } catch {
     mayCompile = false;
   }
