@@ -65,7 +65,7 @@ export class ConnectionUsage {
   readonly running: Map<number, object> = new Map();
   /** The number of connected clients. */
   clients = 0;
-  /** Shared by the groups without a session of their own, so that many new clients read the catalog once. */
+  /** The catalog of all groups that were given a holdfast client, not a session. Many new clients thus share one lookup. */
   catalog: Catalog | undefined;
 }
 
@@ -178,7 +178,7 @@ export class ClientGroup {
     return this.usage.clients > this.session.maxConnections;
   }
 
-  /** Whether there is nothing to route and nothing to share, so that each client keeps its connection, as in `pg`. */
+  /** Whether there is one server, with a connection for every client. Each client then keeps its connection, as in `pg`. */
   get keepsConnections(): boolean {
     return this.session.hasOneServerFor(this.usage.clients);
   }

@@ -1,7 +1,8 @@
 /**
- * Chooses the way of each statement of a `pg` client. A single read or write is an ordinary call, as of `db.query`: on
- * the client's own connection (`own-connection.ts`), or, if it is known to be a plain read, on any. Transactions and
- * session state need that connection reserved. Settings do not if they can be carried (`settings/`).
+ * Chooses the connection for each statement of a `pg` client. A single read or write runs like a `db.query`, with
+ * retries. It uses the client's own connection (`own-connection.ts`), or any connection if it is a read that is known to
+ * leave no session state. For transactions and session state the own connection is reserved. A SET needs no reservation
+ * if its value can be carried, which means applied again on other connections (`settings/`).
  *
  * @module
  */
@@ -61,13 +62,13 @@ export class ClientSession implements HoldingClient {
   #beganWithTenant = false;
   #running: Statement | undefined;
   #settle: Settle | undefined;
-  /** Whether the client is in its pool. `undefined`: it is in no `Pool`, and its release is never reported. */
+  /** Whether the client is released to its pool. `undefined` for a client outside a `Pool`, whose release is unknown. */
   #isReleased: boolean | undefined;
   /** Set when the client's server session was lost or could not be opened. */
   #loss: SessionLoss | undefined;
   /** Whether state may have been lost before the current statement. */
   #followsLoss = false;
-  /** The errors of the losses that the application has caused itself, by its last timeout or abort. */
+  /** The errors with which the application's last timeout or abort ended the server session. */
   #causedByCancel: readonly (Error | undefined)[] = [];
 
   constructor(group: ClientGroup, listener: SessionListener) {
@@ -91,7 +92,7 @@ export class ClientSession implements HoldingClient {
     return this.#loss?.isFinal === true;
   }
 
-  /** As `start`, for the several statements of a cursor or a COPY. */
+  /** Like `start`, but returns a promise. Cursors and COPY streams use it to run several statements. */
   run(bound: BoundStatement): Promise<RunResult> {
     return new Promise((resolve, reject) =>
       this.start(bound, (outcome, error) => outcome ? resolve(outcome) : reject(error))
@@ -113,7 +114,9 @@ export class ClientSession implements HoldingClient {
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
     const statement = this.#running = { plan, bound, needs };
-    // A setting that is sent with each statement would hide the value that a function has set.
+    // The catalog is not asked now if the client keeps its connection anyway, or if its transaction has changed the
+    // schema. Settings that are sent with each statement do need the lookup: they would hide a value that a function has
+    // set.
     const isDeferred = group.keepsConnections && !this.#sendsSettings ||
       this.#reserved.hasChangedSchema;
     (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
@@ -126,7 +129,10 @@ export class ClientSession implements HoldingClient {
       own.lending !== "lent";
   }
 
-  /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
+  /**
+   * Sends the statement, after asking the catalog about its hidden session state if the choice of connection depends on
+   * it.
+   */
   #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
     const { own } = this, { catalog } = this.#group;
     const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> => {
@@ -134,16 +140,16 @@ export class ClientSession implements HoldingClient {
       return this.#send(this.#running);
     };
     if (own.reservation || needs.connection || needs.readsSequence) return send();
-    if (this.#staysOnPrimary && !this.#sendsSettings) return send();
+    if (this.#sticksToPrimary && !this.#sendsSettings) return send();
     const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
     if (!asks && own.state.unchecked.size === 0) return send(known);
     const asked = own.check(false).then(() => asks ? catalog.lookUp(needs.names) : known);
     return withinLimits(this.#group, this.#limiting, asked).then(send);
   }
 
-  get #staysOnPrimary(): boolean {
-    const { stays, lease, endpoint } = this.own;
-    return stays && lease !== undefined && endpoint?.member.role !== "replica" &&
+  get #sticksToPrimary(): boolean {
+    const { isSticky, lease, endpoint } = this.own;
+    return isSticky && lease !== undefined && endpoint?.member.role !== "replica" &&
       (this.#isReleased !== undefined || this.#listener.wantsNotices());
   }
 
@@ -183,7 +189,8 @@ export class ClientSession implements HoldingClient {
     const { own, own: { state } } = this, group = this.#group;
     this.#reserved.wasReleased = true;
     own.settle(true);
-    // As in `pg`, the pool replaces it, and runs its hooks again. Only settings that no hook would restore are worth more.
+    // As in `pg`, the pool replaces a client that has lost its connection, and runs its connect hooks again. The client
+    // is kept only if it carries settings and there is no hook that would restore them.
     const isReplaced = own.possibleLoss && (!this.#carried.current || group.hasConnectHook());
     const onlySets = state.sets && !state.holds && !state.isInTransaction;
     return isReplaced || onlySets && group.lacksConnections ? "remove" : "keep";
@@ -215,7 +222,10 @@ export class ClientSession implements HoldingClient {
     return mayCarry ? this.#carry(statement, commands) : this.#route(statement);
   }
 
-  /** Runs a text that only changes settings. If they cannot be carried, it is sent as it is, and pins the client. */
+  /**
+   * Runs SQL that only changes settings. If they cannot be carried, the SQL runs unchanged and pins the client's
+   * connection.
+   */
   async #carry(statement: Statement, commands: readonly SettingCommand[]): Promise<RunResult> {
     const { own } = this, { plan, bound } = statement, { settings } = this.#caller;
     let rejection: unknown;
@@ -223,7 +233,8 @@ export class ClientSession implements HoldingClient {
       const isKept = own.state.isPresent || own.state.unchecked.size > 0 ||
         own.applied.isOnSession || this.#group.keepsConnections;
       const reservation = own.reservation ?? (isKept ? await this.#reserve("read") : undefined);
-      // A session that may have other settings is the only place where all of them are known.
+      // If the server session may have settings that are not carried, only that session has them all, so the SET runs
+      // there.
       const isPinned = reservation && own.state.sets && await own.applied.keepsSession(reservation);
       const onSession = reservation !== undefined && own.lending === "kept";
       const evaluate: Evaluate = async (sent, given) => {
@@ -262,9 +273,9 @@ export class ClientSession implements HoldingClient {
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
     const wantsSettings = carried !== undefined && this.#wantsSettings(plan);
     const isReserved = own.reservation || this.#loss || wantsSettings || this.#needsReserved(needs);
-    const stayed = !isReserved && this.#staysOnPrimary;
+    const wasSticky = !isReserved && this.#sticksToPrimary;
     own.running = own.state.isInTransaction ? undefined : needs;
-    own.stays ||= !needs.isPlainRead;
+    own.isSticky ||= !needs.isPlainRead;
     if (isReserved) return this.#runReserved(statement, wantsSettings);
     const isUnchecked = own.expect(needs);
     const options = this.#optionsOf(bound, plan);
@@ -276,10 +287,10 @@ export class ClientSession implements HoldingClient {
       options.settings = withCallers(carried, caller.settings);
       options.native = { ...options.native, settingsOn: this.#settingsOn };
     }
-    // A second attempt at the same time would have another session.
+    // A hedged read would run in a second server session, but the statement may need or leave state in the first.
     if (isUnchecked) options.hedge = false;
-    if (stayed && isRead) options.readPreference = "primary";
-    // For an evaluation: a replica may lack a role that was just created.
+    if (wasSticky && isRead) options.readPreference = "primary";
+    // The evaluation of a SET also prefers the primary, because a replica may lack a role that was just created.
     else if (
       bound.evaluation || isRead && (!needs.isPlainRead || isUnchecked && !group.keepsConnections)
     ) {
@@ -311,8 +322,8 @@ export class ClientSession implements HoldingClient {
     const { session } = this.#group;
     if (needs.connection || this.own.state.isPresent) return true;
     // Notices arrive only on a reserved connection. Plain reads forgo notices so that they can still use replicas.
-    const wantsNotices = (!needs.isPlainRead || this.own.stays) && this.#listener.wantsNotices();
-    // Over HTTP a statement's session cannot be kept afterwards.
+    const wantsNotices = (!needs.isPlainRead || this.own.isSticky) && this.#listener.wantsNotices();
+    // Over HTTP the server session ends with the statement, so unchecked functions need a reservation beforehand.
     const mayLeaveState = hasEffects(needs.effects) || this.own.state.hasDefinedState ||
       needs.runsCode && needs.names.length > 0 && session.hasHttp;
     return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
@@ -436,11 +447,13 @@ export class ClientSession implements HoldingClient {
 
   lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
     const hadLocks = this.own.state.locks && !this.#group.session.client.closed;
-    // Without an error, the pool and the lock's holder would learn of it at the end, which may wait for the catalog.
+    // Report an error now. Otherwise the pool and the lock's holder would learn of the loss only from the `end` event,
+    // which may wait for a catalog lookup.
     if ((this.#isReleased || hadLocks) && !this.#running) fatal ??= new Error(LOST);
     const report = (): void => {
-      // Without a cancelled statement's error, nothing else would tell the application that it hears no notifications,
-      // or that another process has its lock.
+      // The application must learn that its LISTENs have ended, or that another process may have its lock. After its own
+      // timeout or abort it has the statement's error, so a warning is enough. Otherwise the `error` event must be
+      // handled.
       const isCancel = this.#causedByCancel.includes(error);
       // oxlint-disable-next-line no-console -- the application may have neither a listener nor a logger
       if (hadLocks && isCancel) console.warn(LOCKS_ENDED);

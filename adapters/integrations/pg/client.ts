@@ -125,7 +125,7 @@ export function clientClass(
   };
 }
 
-/** Completes a client that was created with a `ClientConnection`, which `pg` takes although its types omit that. */
+/** Sets up a client that was given a `ClientConnection` in the option `connection`, which the types of `pg` omit. */
 function adopt(client: pg.Client, config: ClientConfig, given: Membership | undefined): void {
   const connection = client.connection as unknown as ClientConnection;
   const { replication, connectionParameters } = client as unknown as Resolved;
@@ -133,7 +133,8 @@ function adopt(client: pg.Client, config: ClientConfig, given: Membership | unde
     if (Object.hasOwn(client, "host")) reportAddress(client, given.group.session);
     reportAddress(connectionParameters, given.group.session);
   } else if (replication || (config.stream && typeof config.stream !== "function")) {
-    // The replication protocol and a single socket can be neither routed nor retried, so `pg` keeps them.
+    // The replication protocol and a socket given as `stream` can be neither routed nor retried, so such a client gets a
+    // real connection of `pg`.
     return void Object.assign(client, { connection: new PgClient(config).connection });
   }
   // holdfast enforces `query_timeout`, because the timer in `pg` cancels nothing and leaves the transaction open.
@@ -171,7 +172,10 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
       return db && "session" in db ? db : undefined;
     }
 
-    /** Reading it reserves a connection, which printing or copying a client must not do. */
+    /**
+     * A getter on the prototype, because reading `processID` pins a connection, which printing or copying a client must
+     * not do.
+     */
     get processID(): number | null {
       return connectionOf(this)?.claimProcess() ?? null;
     }
@@ -195,7 +199,10 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
       return super.query(...args);
     }
 
-    /** An `error` without a listener would end the process. Usually it is enough that the next query reports it. */
+    /**
+     * An `error` event without a listener would end the process, so it is dropped and the next query reports the loss.
+     * The exception is a lost lock or LISTEN (`mustBeHeard`).
+     */
     override emit(event: string | symbol, ...args: unknown[]): boolean {
       const connection = event === "error" ? connectionOf(this) : undefined;
       if (!connection) return super.emit(event, ...args);

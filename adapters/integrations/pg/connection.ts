@@ -30,7 +30,7 @@ import { fieldsOf, toPgError } from "./to-pg-error.ts";
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
 
-/** The group of a `pg` client, and what its end has to close. */
+/** The group of a `pg` client, with the holdfast client that it uses and may have to close. */
 export interface Membership extends Omit<Source, "options"> {
   readonly group: ClientGroup;
 }
@@ -61,7 +61,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   nextQuery: PgQuery | undefined;
   /** The `query_timeout` of the last call of `query()`, which `pg` does not copy to its `Query`. */
   nextTimeout: unknown;
-  /** Whether the client has lost state that it must not go on without, such as a lock. */
+  /** Whether the client has lost a lock or a LISTEN. Its `error` event is then emitted even without a listener. */
   mustBeHeard = false;
   /** The Workers request that the client belongs to. */
   request: ClientGroup["request"];
@@ -71,7 +71,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   mayHaveLost: () => void = () => {};
   /** The client's `error` listeners when it was checked out and lost its connection: those that `pg` would have called. */
   listenersAtLoss: ReturnType<EventEmitter["listeners"]> = [];
-  /** Called if it turns out only after the end that the client has lost state. */
+  /** Reports a loss of session state that the catalog reveals only after the client has ended. */
   reportLater: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
@@ -239,7 +239,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Takes a connection at checkout in case the application reads `client.processID`. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
-    // `connect()` has just tried.
+    // At the first checkout, `connect()` has just tried to take a connection.
     if (this.#checkouts++ === 0) return undefined;
     return this.#joined?.session.own.ensureConnection();
   }
@@ -287,7 +287,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     else setImmediate(() => this.end());
   }
 
-  /** Drizzle 0.45 never releases a client whose `begin` has failed, so the client gives up all that it holds. */
+  /** Drizzle 0.45 never releases a client whose `begin` has failed, so the client frees its connection and its pool slot. */
   beginFailed(): void {
     if (this.freePlace === undefined || this.#leaveGroup === undefined) return;
     clearInterval(this.#keepAlive);
@@ -300,7 +300,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     return this.#running !== undefined || this.#chunkReader !== undefined;
   }
 
-  /** A shorter timeout than the pool's is left to the timer of `pg`, which keeps the transaction. */
+  /**
+   * Returns the query's own `query_timeout` if it exceeds the pool's. A shorter timeout is left to the timer of `pg`,
+   * which keeps the transaction open.
+   */
   #timeoutOf(query: PgQuery | undefined): number | undefined {
     const ownMs = toMs(query?.query_timeout);
     return ownMs > this.membership.group.timeoutMs ? ownMs : undefined;
@@ -342,7 +345,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     }
     this.#running = this.#rowEvents = undefined;
     this.#ready();
-    // A library that pools clients itself must learn of the end before the caller returns the client to it.
+    // Emit `end` at once, so that a library with its own pool knows that the client is dead before the caller releases
+    // it.
     if (this.freePlace === undefined && this.#joined?.session.isOver && !this.#isEnded) {
       this.end();
       this.emit("end");

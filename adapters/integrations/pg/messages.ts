@@ -23,7 +23,7 @@ export interface BoundStatement {
   receiver?: RowReceiver | undefined;
   /** The data transfer of a COPY. Allowed only inside a transaction. */
   readonly transfer?: Transfer;
-  /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
+  /** Set if the statement computes the values of a SET (`settings/carried-settings.ts`). It runs with `settings`. */
   readonly evaluation?: {
     readonly settings: SessionSettings | undefined;
     readonly onSession: boolean;
@@ -104,7 +104,10 @@ export function emitCommand(emitter: EventEmitter, result: Emitted): void {
   emitter.emit("commandComplete", { name: "commandComplete", text });
 }
 
-/** Fake timers that a test installs later do not replace this one. */
+/**
+ * `process.nextTick` as it was when this module loaded, so that fake timers that a test installs later do not stop
+ * queries.
+ */
 const atLoad = Reflect.get(process, "nextTick");
 
 /** `process.nextTick` without an import of `node:process`, which opens stdin, stdout and stderr (15 ms on Node). */
@@ -150,7 +153,10 @@ export class RowEvents implements RowReceiver {
     });
   }
 
-  /** Called after a success, which may be that of another attempt without rows. */
+  /**
+   * Emits the rest of a successful statement. If `step` did not complete, a retry without rows has succeeded instead: the
+   * rows emitted so far are then invalid, and the query fails.
+   */
   finish(step: RunningStep): void {
     if (step.answers.length > this.#completed) this.#emitCompleted(step);
     else this.#connection.emit("errorMessage", new Error(LOST));

@@ -1,9 +1,9 @@
 /**
- * The connection of one `pg` client, and for how long the client keeps it. It is reserved only for a transaction or for
- * known session state. Otherwise it is idle in its pool, where no other caller gets it (`src/pool/lease-owner.ts`).
+ * Decides how long a `pg` client keeps its connection. The connection is reserved only for a transaction or for known
+ * session state. Otherwise it is idle in holdfast's pool, where no other caller gets it (`src/pool/lease-owner.ts`).
  *
- * Views, triggers and functions may leave state that no statement's text shows. Only when the connection is wanted by
- * others, or lost, is the catalog asked about the names that were used on it.
+ * Views, triggers and functions may leave session state that the SQL text does not show. The system catalog is asked
+ * about the objects that the client has used only when other callers need the connection, or when it is lost.
  *
  * @module
  */
@@ -38,9 +38,12 @@ import type { RawRow } from "../../../src/model/result.ts";
 import type { HiddenEffects } from "./state/catalog.ts";
 import { connectTimeoutError, LOST, toFatalError } from "./to-pg-error.ts";
 
-/** After this long without a statement, a checked-out client yields to waiting calls, which it may await (our choice). */
+/**
+ * A checked-out client that is idle this long gives its connection to waiting calls, because the application may be
+ * awaiting one of those calls before it releases the client (our choice).
+ */
 const YIELD_MS = 500;
-/** The pause between two questions whether a lost session had a lock (our choice). */
+/** The pause between catalog lookups that try to find out whether a lost session held a lock (our choice). */
 const RETRY_MS = 1_000;
 /** The longest wait for a connection at checkout (our choice). After this time the client continues without one. */
 const CONNECT_MS = 1_000;
@@ -48,9 +51,9 @@ const IN_DOUBT: HiddenEffects = { sets: true, holds: false, locks: false };
 
 /** The client that a connection is kept for. */
 export interface HoldingClient {
-  /** The signal of its statements. */
+  /** The signal that cancels the client's statements. */
   readonly signal: AbortSignal;
-  /** Gets the failure that a statement's error is made of. Its texts are not redacted. */
+  /** Receives the unredacted failure of each attempt, from which the error of `pg` is built. */
   readonly failed: (failure: Failure) => void;
   /** A write was committed on the reserved connection, or may have been. */
   readonly written: (isDoubtful: boolean) => void;
@@ -60,7 +63,7 @@ export interface HoldingClient {
   reconsider(): void;
 }
 
-/** What went with a connection, or with a statement that has failed, if it may have been session state. */
+/** The objects that a lost connection or a failed statement has used. If any leaves session state, that state is lost. */
 interface PossibleLoss {
   readonly names: readonly string[];
   readonly error: Error;
@@ -75,16 +78,22 @@ export class OwnConnection extends LeaseOwner {
   possibleLoss: PossibleLoss | undefined;
   /** Whether a statement has been handed to the core. */
   isBusy = false;
-  /** Whether the client has run more than plain reads since its checkout, and so may ask for `currval()`. */
-  stays = false;
-  /** Whether the pool would have closed the connection. */
+  /**
+   * Whether the client has run more than plain reads since its checkout. It then sticks to its connection, because it may
+   * call `currval()` next.
+   */
+  isSticky = false;
+  /** Whether the pool wanted to close the connection, for example for its age, while the client still needed it. */
   #isOutdated = false;
   #isEnded = false;
   #watching: Promise<void> | undefined;
   #hasLostState = false;
-  /** Which connection of the running statement becomes the client's own. */
+  /**
+   * When the running statement's connection becomes the client's own. `any`: always. `socket`: if it has a lasting server
+   * session, unlike HTTP. `primary`: if it also leads to no replica, and the client has no state elsewhere.
+   */
   #takes: "any" | "socket" | "primary" | undefined;
-  /** Where that statement runs, if the client could keep that connection. */
+  /** The endpoint and connection of the running statement, if the client could keep that connection. */
   #sent: Parameters<OwnConnection["take"]> | undefined;
   running: SessionNeeds | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -108,25 +117,25 @@ export class OwnConnection extends LeaseOwner {
     this.#notified = (notification) => tellQuietly(notified, notification);
   }
 
-  /** A health check that times out closes its connection, on which a function may have taken a lock. */
+  /** Whether health checks must avoid the connection: their timeout would close it, and end a lock that a function took. */
   get isPrivate(): boolean {
     return this.state.hasUncheckedCalls || this.state.isPresent;
   }
 
-  /** Whether a pooler lends the server session to other clients. `undefined`: that would take a test. */
+  /** Whether a transaction pooler shares the server session with other clients (`lent`). `undefined`: not tested yet. */
   get lending(): ReturnType<typeof knownLending> {
     return this.lease && this.endpoint && knownLending(this.endpoint, this.lease.connection);
   }
 
   /** Whether the connection should go back to the pool. */
   get isWanted(): boolean {
-    return this.isAwaited || !this.stays && (this.#isOutdated || this.pool?.keeps === false);
+    return this.isAwaited || !this.isSticky && (this.#isOutdated || this.pool?.keeps === false);
   }
 
-  /** Makes a connection that is in use for the client its own. */
+  /** Makes the client the owner of a connection that was acquired for it. */
   take(endpoint: HealthEndpoint, lease: Lease): void {
     if (lease === this.lease || lease.state !== "inUse" || this.#isEnded) return;
-    // A statement went to another server, as after a failover.
+    // Close any previous connection: the statement went to another server, as after a failover.
     this.cut();
     this.endpoint = endpoint;
     this.#isOutdated = false;
@@ -143,7 +152,7 @@ export class OwnConnection extends LeaseOwner {
 
   /** Implements `client.connect()`. Rejects if the database is unreachable. */
   async connect(): Promise<void> {
-    // The database has been reached then. The first statement waits instead, within its caller's limits.
+    // A busy pool shows that the database is reachable. The first statement waits for a connection, within its timeout.
     if (this.#group.session.isPrimaryBusy) return;
     await this.#group.checkReachable();
     // Grow the pool to one connection per client, as in `pg`.
@@ -166,8 +175,8 @@ export class OwnConnection extends LeaseOwner {
   }
 
   /**
-   * Provides `client.processID`, and pins the client to a connection until it ends. That getter cannot wait, so a checkout
-   * sees to it that one is open. `undefined`: none is available immediately.
+   * Provides `client.processID`, and pins the connection until the client ends. The getter cannot wait, so a checkout
+   * opens a connection beforehand. Returns `undefined` if no connection is available immediately.
    */
   claimProcess(): number | undefined {
     this.#group.facts.readsProcessIds = true;
@@ -217,17 +226,22 @@ export class OwnConnection extends LeaseOwner {
     void reservation.release(false);
   }
 
-  /** A statement begins. A client that is never idle gives way to other callers here. `shares`: any connection will do. */
+  /**
+   * Called before each statement. With `mayYield`, the connection may go back to the pool here, so that a client that is
+   * never idle does not starve other callers. `shares`: the statement can run on any connection.
+   */
   begin(mayYield: boolean, shares: boolean): void {
     if (this.#timer) this.#stopTimer();
     if (this.reservation?.isLost && !this.state.isNeeded) this.unreserve();
     this.isBusy = true;
     if (!mayYield || this.lease?.state !== "idle") return;
     const isSpare = shares && !this.applied.isOnSession || this.isWanted;
-    if (this.isRetired || isSpare && !this.stays) void this.check(true);
+    if (this.isRetired || isSpare && !this.isSticky) void this.check(true);
   }
 
-  /** Announces an ordinary call. Returns whether it may leave or need state of which nothing is known. */
+  /**
+   * Called before an unreserved statement. Returns whether it may leave or need state that the catalog has not ruled out.
+   */
   expect(needs: SessionNeeds): boolean {
     const isUnchecked = needs.names.length > 0 || this.state.unchecked.size > 0;
     this.#takes = isUnchecked || this.possibleLoss
@@ -240,7 +254,7 @@ export class OwnConnection extends LeaseOwner {
     return isUnchecked;
   }
 
-  /** What the core needs to run a statement on this connection. */
+  /** The options with which holdfast runs a statement for this client. */
   native(
     protocol: NativeStatement["protocol"],
     receiver?: NativeStatement["receiver"],
@@ -270,7 +284,7 @@ export class OwnConnection extends LeaseOwner {
     return loss && connection.usable ? this.#confirmNoLoss(loss, lease) : undefined;
   };
 
-  /** A statement has ended. Even after a success the connection may be gone, if its end came with the answer. */
+  /** Called after each statement. Even after a success the connection may be gone, if it closed right behind the result. */
   finish(needs: SessionNeeds, hasSucceeded: boolean): void {
     if (this.lease !== undefined) this.state.noteRun(needs);
     else if (this.#sent && this.#takes === "socket") {
@@ -281,23 +295,23 @@ export class OwnConnection extends LeaseOwner {
     this.isBusy = false;
   }
 
-  /** Gives up, between statements, what the client no longer needs. */
+  /** Called between statements. Ends the reservation unless a transaction or session state needs it. */
   settle(isReleased: boolean): void {
     const { state, reservation } = this, group = this.#group;
     if (isReleased) {
       if (this.#timer) this.#stopTimer();
-      this.stays = state.hasDefinedState = false;
+      this.isSticky = state.hasDefinedState = false;
     }
     // Leave one connection for other callers.
     if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
     if (reservation === undefined) return this.review();
     if (isReleased) reservation.setDispensable(true);
-    // The lock is on a session of the pooler, and does not end with the connection.
+    // Behind a transaction pooler a lock belongs to the pooler's server session, and does not end with this connection.
     state.locks &&= this.lending !== "lent";
     if (state.isInTransaction) return;
-    // The end of the reservation would close the connection.
+    // A tainted connection cannot be reset and closes with its reservation, which would lose any unchecked state.
     state.sets ||= reservation.isTainted && state.unchecked.size > 0;
-    const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
+    const mayBeOpen = this.isSticky && this.lease && !this.lease.connection.transactionState;
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
     if (!state.isPresent && !mayBeOpen) this.unreserve();
     else this.#verifyState(reservation, isReleased);
@@ -306,7 +320,7 @@ export class OwnConnection extends LeaseOwner {
   /** Checks that a session that stays reserved is alive, and still holds its locks and other resources. */
   #verifyState(reservation: Reservation, isReleased: boolean): void {
     const { state } = this, group = this.#group;
-    // The reservation would report it only after the pool has handed the client out again.
+    // Report a dead connection now. The reservation would do so only after the pool has handed the client out again.
     if (this.lease?.connection.usable === false && state.isPresent) {
       const error = new Error(LOST);
       return this.#client.lostState(error, toFatalError(this.lease.connection.endedBy, error));
@@ -318,11 +332,12 @@ export class OwnConnection extends LeaseOwner {
     }
   }
 
+  /** Called when the pool wants to close the connection. Returns whether the client keeps it open. */
   keeps(because: CloseReason): boolean {
     const { state, lease, endpoint } = this;
     if (lease === undefined || endpoint === undefined) return false;
     const { usable, endedBy } = lease.connection;
-    const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
+    const hasUse = this.isSticky || state.unchecked.size > 0 || state.isPresent;
     const mayRemain = ["idle", "lifetime", "retired", "recovery", "only reads"].includes(because);
     if (usable && mayRemain && (hasUse || this.isBusy)) {
       this.#isOutdated ||= because !== "idle" || this.pool?.watch.isPaused?.() === true;
@@ -330,7 +345,7 @@ export class OwnConnection extends LeaseOwner {
     }
     this.#noteLoss(endpoint, endedBy);
     this.disown();
-    // Before the next checkout, but after a reservation has reported its own loss.
+    // Tell the client before its next checkout, but after a reservation has reported the loss itself.
     (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
     return false;
   }
@@ -345,11 +360,13 @@ export class OwnConnection extends LeaseOwner {
       this.#client.lostState(error, fatal);
     } else if (state.unchecked.size > 0 && !this.#isEnded) {
       this.mayHaveLost([...state.unchecked], error, fatal);
-      // A retry asks by itself, and the question would wake a database that has just gone to sleep.
+      // Unless a function may have taken a lock, skip the catalog lookup during a statement, whose retry makes the
+      // lookup, and for a database that scales to zero, which the lookup would wake.
       const asks = state.hasUncheckedCalls || !this.isBusy && !endpoint.connector.scalesToZero;
       if (asks) this.#watching = this.#watchLoss();
     }
-    // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
+    // A retry cannot restore what the running statement may have set: a retried read is rolled back, and carried settings
+    // would override the value.
     const isUndone = running?.isPlainRead || this.applied.isOnSession;
     if (isUndone && running?.names.length) this.mayHaveLost(running.names, error, fatal);
   }
@@ -359,11 +376,11 @@ export class OwnConnection extends LeaseOwner {
     if (this.lease?.state !== "idle") return;
     this.lease.connection.onNotification = this.#notified;
     if (this.isBusy || this.#timer !== undefined || !this.isWanted) return;
-    // Not at once: the next `pool.query` may call `lastval()`.
+    // Wait before giving up the connection, because the next `pool.query` may call `lastval()`.
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       if (this.isWanted) void this.#group.session.keep(this.check(true));
-    }, this.stays ? YIELD_MS : 0);
+    }, this.isSticky ? YIELD_MS : 0);
   }
 
   #stopTimer(): void {
@@ -371,7 +388,7 @@ export class OwnConnection extends LeaseOwner {
     this.#timer = undefined;
   }
 
-  /** Finds out whether the idle connection has state. With `frees`, it goes back to the pool if not. Never rejects. */
+  /** Checks the idle connection for session state. With `frees`, a clean connection returns to the pool. Never rejects. */
   async check(frees: boolean): Promise<void> {
     const { pool, state } = this, { session } = this.#group;
     const lease = state.isPresent ? undefined : pool?.takeIdle(this);
@@ -379,7 +396,7 @@ export class OwnConnection extends LeaseOwner {
     if (state.unchecked.size > 0) {
       const effects = await this.#lookUp([...state.unchecked], lease);
       if (effects !== undefined) state.noteChecked(effects);
-      // The catalog does not show an object that was dropped after its use.
+      // Reset the session anyway, because the catalog does not show an object that was dropped after its use.
       state.needsReset ||= !lease.isViaPooler;
       if (state.holds) await state.checkResources((text) => session.askOver(lease, text));
     }
@@ -399,7 +416,7 @@ export class OwnConnection extends LeaseOwner {
     };
   }
 
-  /** Precedes a statement on `lease`. Rejects if the statement would run without state that the client had. */
+  /** Called before a statement is sent on `lease`. Rejects if the client has lost state that the statement may rely on. */
   async #confirmNoLoss(loss: PossibleLoss, lease: Lease): Promise<void> {
     if (!this.#hasLostState && !this.#judge(loss, await this.#lookUp(loss.names, lease))) return;
     throw clientFailure(undefined, loss.error.message, loss.error);
@@ -413,7 +430,8 @@ export class OwnConnection extends LeaseOwner {
     const watching = this.state.isNeeded && !this.lease ? this.#watching : undefined;
     this.state.sets = this.state.holds = false;
     this.unreserve();
-    // The end may close the holdfast client, which the question about a lost lock needs.
+    // Wait for the catalog lookup about a lost lock, because ending the client may close the holdfast client that runs
+    // it.
     if (watching) return Promise.race([watching, sleep(RETRY_MS, undefined, { ref: false })]);
     return this.lease && this.#group.session.keep(this.#freeWhenIdle());
   }
@@ -433,20 +451,20 @@ export class OwnConnection extends LeaseOwner {
     super.disown();
   }
 
-  /** Tells the client of a lost lock or channel, which no later statement may be there to report. */
+  /** Asks the catalog whether a lock or LISTEN was lost, and tells the client, which may never send another statement. */
   async #watchLoss(): Promise<void> {
     const { session, catalog } = this.#group, { possibleLoss: loss, isBusy } = this;
     await sleep(0, undefined, { ref: false });
     while (loss && this.possibleLoss && !session.client.closed) {
       const effects = await catalog.lookUp(loss.names);
-      // During a statement the cause may be a timeout, for which other state raises no `error` event.
+      // A loss during a statement may come from a timeout. Only a lost lock or LISTEN then justifies an `error` event.
       if (!isBusy || effects?.locks) this.#judge(loss, effects);
       if (effects !== undefined) return;
       await sleep(RETRY_MS, undefined, { ref: false });
     }
   }
 
-  /** Returns whether state was lost. */
+  /** Reports or dismisses a possible loss, given the catalog's answer. Returns whether state was lost. */
   #judge(loss: PossibleLoss, effects: HiddenEffects | undefined): boolean {
     if (effects === undefined) return false;
     if (!hasEffects(effects)) {
@@ -458,7 +476,7 @@ export class OwnConnection extends LeaseOwner {
     return true;
   }
 
-  /** `undefined`: the connection broke. */
+  /** Asks the catalog over `lease`. A failed lookup counts as state, unless the connection broke (`undefined`). */
   async #lookUp(names: readonly string[], lease: Lease): Promise<HiddenEffects | undefined> {
     const { session, catalog } = this.#group;
     return await catalog.lookUp(names, async (text) => (await session.askOver(lease, text)).rows) ??

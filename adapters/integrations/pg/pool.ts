@@ -50,10 +50,10 @@ export class Pool extends pg.Pool {
   #checkouts: Checkouts | undefined;
   /** Whether the caller has a current session that differs from the session in which the pool was created. */
   #isInOtherSession = (): boolean => false;
-  /** Set if the pool was given a configuration. As in `pg`, that is not read before the pool's first use. */
+  /** Set if the pool was given a configuration. As in `pg`, the configuration takes effect at the pool's first use. */
   readonly #server: PoolServer | undefined;
   #started: Membership | undefined;
-  /** Those of its clients, including removed ones whose server session is still being reset. */
+  /** The connections of the pool's clients, including removed clients whose server session is still being reset. */
   readonly #connections = new Set<ClientConnection>();
 
   constructor(first?: PoolConfig | Holdfast | Session, options: PoolOptions = {}) {
@@ -63,7 +63,7 @@ export class Pool extends pg.Pool {
     const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
     super(config);
     // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
-    // an idle client that lost its connection, unless that had a lock or a channel.
+    // an idle client that lost its connection. Only the loss of an advisory lock or a LISTEN must reach the application.
     this.on("error", (error, client) => {
       const connection = client && connectionOf(client);
       if (!connection || this.listenerCount("error") > 1) return;
@@ -128,7 +128,7 @@ export class Pool extends pg.Pool {
           log: Reflect.get(this, "log"),
           Client: Reflect.get(this, "Client"),
         });
-        // Its events go to this pool.
+        // The request's pool can ignore `error`, because `RequestPools` forwards its events to this pool.
         pool.on("error", noop).#start({ db: source.db, options: source.options }, requestGroup);
         requestGroup.hasConnectHook = () =>
           this.listenerCount("connect") > 0 || this.options.onConnect !== undefined;
@@ -224,7 +224,8 @@ export class Pool extends pg.Pool {
     if (endsAll && (close === undefined || this.ending)) {
       return callback === undefined ? super.end() : super.end(callback);
     }
-    // `pg` does not wait for the ends of its clients, and closing would cut their connections off.
+    // `pg.Pool` does not wait until its clients have ended, and closing the holdfast client would cut their connections
+    // off.
     const clients = [...Reflect.get(this, "_clients") as PoolClient[]];
     const ended = (endsAll ? super.end() : this.#requests?.end())?.then(async () => {
       for (const client of clients) await connectionOf(client)?.cleared;

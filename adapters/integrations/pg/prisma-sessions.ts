@@ -86,7 +86,7 @@ export function checkPrisma(
   text: string,
 ): Error | undefined {
   const { settings, client } = caller;
-  // A pool on one session has no other to mix it with.
+  // A pool that was given a session runs every statement in that session, so Prisma cannot mix sessions.
   if (settings === undefined || caller === session) return undefined;
   if (facts.separatedInPrisma.has(settings) || !PRISMA_READ.test(text)) return undefined;
   if (client.settings.requiresTenant) {

@@ -17,7 +17,7 @@ import { needsOf, type SessionNeeds } from "./state/needs.ts";
 
 const COMMITS = /\b(?:commit|end)\b/i;
 
-/** A statement of the client, and what is known of it. */
+/** A statement of the client, with the analysis of its text. */
 export interface Statement {
   readonly plan: Plan;
   readonly bound: BoundStatement;
@@ -54,7 +54,8 @@ export class ReservedStatements {
   ): Promise<RunResult> {
     const { state, applied } = this.#own, { session, usage: { running } } = this.#group;
     const { evaluation } = bound, callers = this.#settingsFor(plan, given);
-    // The second copy of a read is rolled back, with what its view has set.
+    // A read that is repeated on another connection is rolled back there, which would undo a setting that its view has
+    // made.
     const wouldLose = needs.effects.sets && needsOf(plan).isPlainRead;
     const mayMove = !state.isNeeded && !needs.readsSequence && !wouldLose;
     if (!state.isInTransaction && !applied.isCurrent(forSession)) {
@@ -84,7 +85,7 @@ export class ReservedStatements {
     state.note(needs);
     state.sets ||= !evaluation && applied.mayBeChangedBy(plan);
     this.hasChangedSchema ||= needs.changesSchema;
-    // A client whose process ID was read counts as having settings.
+    // Register the statement for `repeatCancel`. Reading `processID` sets `state.sets`, so other clients need no entry.
     const processId = state.sets ? reservation.connection?.processId : undefined;
     if (processId !== undefined) running.set(processId, bound);
     try {
@@ -134,7 +135,8 @@ export class ReservedStatements {
     // A deferred BEGIN may cause a broken connection to be replaced.
     await reservation.flushBegin();
     if (this.#own.state.hasSequences) return;
-    // In a failed transaction its error stands for that of the client's statement, so it is sent in the same way.
+    // In a failed transaction the application gets the error of this DISCARD, so it uses the options of the client's
+    // statement.
     const { native } = this.#optionsOf(bound, plan);
     await reservation.run({ text: "discard sequences", params: [], native });
     this.#own.state.hasSequences = true;

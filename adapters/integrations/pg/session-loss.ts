@@ -30,7 +30,7 @@ export interface SessionListener {
   mayHaveLost(): void;
   /** Removes the idle client from its pool. */
   leavePool(): void;
-  /** Called when the session is lost with its BEGIN. */
+  /** Called when a BEGIN has failed because the server session was lost or could not be opened. */
   beginFailed(): void;
 }
 

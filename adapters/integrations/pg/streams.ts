@@ -134,7 +134,10 @@ export class ChunkReader {
     });
   }
 
-  /** A session with a suspended portal is not idle, but one between two FETCHes is. Resolves to "" without a timeout. */
+  /**
+   * Turns `IDLE_TIMEOUT` off for the transaction: it does not apply to the suspended portal of `pg`, but would apply
+   * between two FETCHes. Resolves to the previous value, or to "" if there was no timeout.
+   */
   async #suspendIdleTimeout(): Promise<string> {
     if (this.#session.transactionState !== "open") return "";
     const value = (await this.#run(`show ${IDLE_TIMEOUT}`)).rows[0]?.[0];

@@ -123,7 +123,7 @@ function systemError(error: HoldfastError, networkCode: string): Error {
   });
 }
 
-/** The end of `connectionTimeoutMillis`: with the words of `pg`, and the code of the last failure. */
+/** The error when `connectionTimeoutMillis` expires. It has the message of `pg`, and the code of the last failure. */
 export function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
   return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
     ...cause,

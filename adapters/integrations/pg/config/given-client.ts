@@ -10,7 +10,7 @@ import { accountOf } from "../../../shared/postgres/config/environment.ts";
 
 const FIELDS = ["host", "port", "database", "user"] as const;
 
-/** The address of the primary, or else of the first endpoint. What its connector does not tell is `undefined`. */
+/** The address of the primary, or else of the first endpoint. Fields that the connector does not report are `undefined`. */
 function addressOf({ client }: NativeSession): Record<typeof FIELDS[number], unknown> {
   const endpoints = [...client.endpoints.values()];
   const endpoint = endpoints.find(({ member }) => member.role === "primary") ?? endpoints[0];
@@ -34,7 +34,7 @@ export function reportAddress(target: object, session: NativeSession): void {
       enumerable: true,
       get: () => addressOf(session)[name],
       set(this: object, value: unknown) {
-        // The constructor of `pg.Client` assigns its defaults before its connection.
+        // Ignore the defaults that the constructor of `pg.Client` assigns. It assigns them before it sets `connection`.
         if (this !== target && !("connection" in this)) return;
         Object.defineProperty(this, name, { value, writable: true, enumerable: true });
       },

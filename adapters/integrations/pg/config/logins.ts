@@ -1,7 +1,8 @@
 /**
- * With `pg` each client logs in: the server checks its credentials, and applies the present defaults of its role and
- * database (`alter role … set`). Here a new client may use older connections, so `connect()` first retires them if the
- * defaults have changed. A client outside a pool also logs in. A pool goes on with its connections while logins fail.
+ * With `pg` each new client logs in: the server checks the credentials, and applies the current default settings of the
+ * role and the database (`alter role … set`). Here a new client may reuse an older connection, so `connect()` first
+ * retires the open connections if those defaults have changed. A client outside a pool also logs in, to check its
+ * credentials. A pool keeps using its open connections while logins fail.
  *
  * @module
  */
@@ -29,7 +30,7 @@ import { tlsMessages } from "../../../shared/postgres/protocol/failure.ts";
 import { opener } from "../../../connectors/postgres/connector/open.ts";
 import { connectorTo } from "../../../connectors/postgres/postgres.ts";
 
-/** Admits the new `pg` clients of one holdfast client. */
+/** Checks the login and the default settings for each new `pg` client of one holdfast client. */
 export class NewClients {
   readonly #client: ClientState;
   readonly #logins: readonly ServerLogin[];
@@ -38,7 +39,7 @@ export class NewClients {
   /** Counts the clients, new ones included. `undefined` for a pool. */
   readonly #countClients: (() => number) | undefined;
   #last: Promise<unknown> = Promise.resolve();
-  /** The check that has not begun yet. One that has may be older than a change that its caller has made. */
+  /** The next check, which new clients share until it begins. A running check could miss a caller's recent `alter role`. */
   #next: Promise<void> | undefined;
 
   constructor(client: ClientState, logins: readonly ServerLogin[], countClients?: () => number) {
@@ -48,7 +49,7 @@ export class NewClients {
     this.#countClients = countClients;
   }
 
-  /** What `connect()` waits for. Rejects with the error of `pg`. */
+  /** Resolves when `connect()` may succeed, or rejects with the error that `pg` would throw. */
   readonly admit = async (resets?: Promise<unknown>): Promise<void> => {
     const { probe, execution: { timeout: { connectionMs } } } = this.#client.settings;
     if (!this.#logins.some((login) => login.hasSucceeded)) {
@@ -64,7 +65,7 @@ export class NewClients {
       return this.#check(connectionMs);
     });
     this.#last = checked.catch(() => {});
-    // A server that does not answer is left to the statements, which may wait or go elsewhere.
+    // If the server does not answer in time, `connect()` succeeds: the statements can wait for it, or use another server.
     const limitMs = Math.min(probe.timeoutMs, connectionMs / 2);
     if (await wait(this.#client, undefined, limitMs, this.#last) === "done") await checked;
   };
@@ -91,7 +92,10 @@ export class NewClients {
     }
   }
 
-  /** The present defaults, if a connection is idle. The sessions behind a pooler are older than any client anyway. */
+  /**
+   * Queries the current defaults over an idle connection, if there is one. Skipped behind a pooler, where a new client
+   * gets an old server session with `pg` too.
+   */
   async #askIdle(endpoint: EndpointState, login: ServerLogin): Promise<string | undefined> {
     const [lease] = endpoint.pool.leases;
     if (login.defaults === undefined || lease?.isViaPooler !== false) return undefined;
@@ -102,7 +106,10 @@ export class NewClients {
   }
 }
 
-/** Closes the idle connections that `pg` would not have. A pooler in session mode would make the login wait for them. */
+/**
+ * Closes idle connections until the new login makes one for each client, as in `pg`. A pooler in session mode would make
+ * the login wait for the surplus connections.
+ */
 function makeRoom({ pool }: EndpointState, clients: number): void {
   while (pool.size >= clients) {
     const lease = pool.lend();
@@ -116,7 +123,7 @@ function isRefusal(failure: Failure): boolean {
     classifyFailure(failure, "postgres").kind === "misconfigured";
 }
 
-/** How long a connection waits for the holdfast client to ask for one (our choice). */
+/** How long the connection of a login stays open for the holdfast client to take it (our choice). */
 const KEEP_MS = 1_000;
 
 /** The settings that a login of this role to this database gets. Every role may read them. */
@@ -125,9 +132,9 @@ const DEFAULTS = `select setdatabase, setrole, setconfig from pg_catalog.pg_db_r
     and setdatabase in (0, (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()))`;
 
 /**
- * The logins that `connect()` makes itself to one server: one attempt, which fails with the error of `pg`. They open no
- * circuit, so a program that waits for its database to start, or creates it, gets through as soon as it is there. The
- * connection of an attempt becomes the next that `connector` returns.
+ * The logins that `client.connect()` makes to one server. Each is a single attempt, which fails with the error of `pg`.
+ * The circuit breaker does not count these failures, so a program that waits for its database to start, or creates it,
+ * connects as soon as the database exists. The next `connector.connect()` reuses the connection of a successful login.
  */
 export class ServerLogin {
   readonly connector: Connector;
@@ -139,8 +146,9 @@ export class ServerLogin {
   #kept: Connection | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #credentialsError: unknown;
-  /** The defaults of the latest login, and whether open connections may have others. */
+  /** The default settings of the role and the database, as last read. */
   defaults: string | undefined;
+  /** Whether open connections may have logged in with other defaults. */
   #isMixed = false;
   hasSucceeded = false;
 
@@ -184,7 +192,7 @@ export class ServerLogin {
   async #logIn(timeoutMs: number): Promise<string | undefined> {
     const { signal } = this.#abort ??= new AbortController();
     void this.#take()?.close();
-    // The backoff is for holdfast's own logins. The application has asked for this one.
+    // The backoff after a wrong password applies only to holdfast's own logins, not to a `connect()` of the application.
     if (this.hasSucceeded) this.#backoff.forgetRefusal();
     this.#kept = await this.#plain.connect({ timeoutMs, signal, asksRole: !this.hasSucceeded });
     this.hasSucceeded = true;
@@ -249,7 +257,10 @@ function toConnectError(cause: Failure, { host, port }: Resolved): Error {
   return toFatalError(cause, cause) ?? error(message, { code: cause.code });
 }
 
-/** The driver's default. The probes find a dead connection, and a program cannot observe them otherwise. */
+/**
+ * The driver's default for TCP keepalive. Unlike in `pg` it is on, because its only visible effect is to find dead
+ * connections.
+ */
 const KEEP_ALIVE_MS = 60_000;
 
 /**

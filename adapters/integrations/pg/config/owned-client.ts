@@ -25,13 +25,16 @@ import {
 } from "./resolve.ts";
 import { NewClients, ServerLogin } from "./logins.ts";
 
-/** What a pool or a `pg` client runs over. */
+/** The holdfast client or session through which a pool or a `pg` client sends its queries. */
 export interface Source {
   readonly db: Holdfast | Session;
   readonly options: GroupOptions;
-  /** To be called once, at the end. Absent if the application closes `db`. */
+  /** Closes `db`. Call it once, when the pool or client ends. Absent if the application closes `db` itself. */
   readonly close?: () => Promise<void>;
-  /** What `connect()` has to wait for before it uses `db`. `resets`: of the connections of ended clients. */
+  /**
+   * Checks the login before `connect()` uses `db`. `resets` resolves when the connections of ended clients have been
+   * reset.
+   */
   readonly reach?: ((resets?: Promise<unknown>) => Promise<void>) | undefined;
 }
 
@@ -39,9 +42,9 @@ type Owned = Required<Omit<Source, "options">>;
 
 /** The connect timeout where `pg` has none and there is no other server to try (our choice). */
 const CONNECT_MS = 30_000;
-/** How long the end waits for the position of the last write, which other pools need (our choice). */
+/** How long `end()` waits for the WAL position of the last write, which other pools need to read that write (our choice). */
 const POSITION_MS = 1_000;
-/** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
+/** The size limit of `shared` and of `writes` (our choice). An evicted entry stays valid for the clients that use it. */
 const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
 
 /** `pg` has read the configuration, so a bundle needs none of the driver's parsers of URLs and options. */
@@ -52,7 +55,7 @@ const DRIVER: Driver = {
 };
 
 const shared = new Map<string, Owned & { users: number }>();
-/** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
+/** The writes to each database, so that a read on a replica sees the writes of other pools and of ended clients. */
 const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
@@ -198,7 +201,7 @@ export class PoolServer {
     try {
       if (options.connectionString) this.#report(resolve(options));
     } catch {
-      // As with `pg`, the first use throws it.
+      // As with `pg`, an invalid connection string throws at the pool's first use, not in its constructor.
     }
   }
 
@@ -225,7 +228,10 @@ export class PoolServer {
     return false;
   }
 
-  /** The application takes the holdfast client. The role and settings of its sessions have to reach every client. */
+  /**
+   * Called when the application reads `pool.holdfast`. From then on every client must use that holdfast client, or the
+   * role and settings of its sessions would not apply.
+   */
   expose(): void {
     if (this.#hasOthers) throw new UsageError(DIFFERS);
     this.#isExposed = true;

@@ -1,6 +1,6 @@
 /**
- * A configuration of `pg`. `pg` itself resolves it, so that the URL, the `PG*` variables and `pg.defaults` have its
- * precedence. Its keys decide which clients may share connections.
+ * Resolves a configuration with the code of `pg`, so that the URL, the `PG*` variables and `pg.defaults` have their usual
+ * precedence. Also computes the keys that decide which clients may share connections.
  *
  * @module
  */
@@ -56,7 +56,7 @@ export function copyConfig<Config extends ClientConfig>(
   return copy;
 }
 
-/** Opens nothing. Throws what the constructor of `pg.Client` throws. */
+/** Resolves a configuration without connecting. Throws the errors of the constructor of `pg.Client`. */
 export function resolve(given: ClientConfig): Server {
   const config = copyConfig(given);
   const client = new PgClient({ ...config, connection: {} } as ClientConfig);
@@ -87,7 +87,7 @@ export function resolveReplica({ config, resolved }: Server, index: number): Ser
     ...Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)),
   } as ClientConfig;
   const replica = resolve(merged);
-  // In `pg` a connection string also replaces the fields that it leaves out.
+  // In `pg` a connection string overrides even the fields that it omits, so restore the inherited values of those fields.
   for (const name of missingIn(own.connectionString ?? "")) {
     Object.assign(replica.resolved, { [name]: merged[name] });
     Object.assign(replica.resolved.connectionParameters, { [name]: merged[name] });
@@ -119,7 +119,8 @@ function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> 
     Reflect.get(PgClient.prototype, "_checkPgPass");
   return new Promise((found) => {
     const done = (): void => found(copy.password);
-    // `pg` stores the password, and emits an error where there is no file system.
+    // The method runs on a stand-in, because it stores the password on its client, and emits an error without a file
+    // system.
     const copy = { password: null, connectionParameters: { ...connectionParameters }, emit: done };
     Reflect.apply(typeof read === "function" ? read : done, copy, [done]);
   });
@@ -131,14 +132,14 @@ const MAX_DEPTH = 6;
 const ids = new WeakMap<object, number>();
 let lastId = 0;
 
-/** Equal if both connect to the same database with the same settings, whatever the credentials and certificates. */
+/** A key for the database and the startup settings of a configuration. It ignores credentials and certificates. */
 export function destinationKey({ config, resolved }: Server): string {
   const { host, port } = resolved;
   const startup = { ...resolved.getStartupConf(), user: undefined };
   return keyOf([host, port, startup, config.stream]);
 }
 
-/** Equal if the credentials, the replicas and the options are equal too. */
+/** A key that adds the credentials, the replicas and the options. Clients with equal keys share one holdfast client. */
 export function sharingKey(server: Server): string {
   const { config, resolved: { user, password, ssl, sslNegotiation } } = server;
   const { store, tracer, ...options } = config.holdfast ?? {};
@@ -154,7 +155,9 @@ function keyOf(parts: readonly unknown[]): string {
   return createHash("sha256").update(describe(parts, MAX_DEPTH)).digest("base64");
 }
 
-/** Plain data counts by its content, because Sequelize copies it for each client. All else counts by its identity. */
+/**
+ * Serializes a value for a key: plain data by content, because Sequelize copies it for each client; the rest by identity.
+ */
 function describe(value: unknown, depth: number): string {
   if (typeof value === "string" || value instanceof Uint8Array) return JSON.stringify(value);
   if (Object(value) !== value) return String(value);

@@ -43,7 +43,7 @@ export class AppliedSettings {
   isOnSession = false;
   /** Whether `update` has failed, so that the settings of the server session are unknown. */
   hasFailed = false;
-  /** Set if some are sent with each transaction. */
+  /** Set if some of the carried settings have to be sent with each transaction. */
   local: PerTransaction | undefined;
   readonly #client: CarriedSettings;
   /** The client's settings at the last `update`. */
@@ -55,7 +55,7 @@ export class AppliedSettings {
     this.#client = client;
   }
 
-  /** Called when the connection is gone, or has none of them. */
+  /** Called when the connection is gone, or has none of the carried settings. */
   clear(): void {
     this.isOnSession = this.hasFailed = false;
     this.#carried = this.#ofSession = this.local = undefined;
@@ -64,7 +64,7 @@ export class AppliedSettings {
   /** Called when the connection is reserved. */
   attach(reservation: Reservation): void {
     const { current } = this.#client;
-    // A connection that has them anyway needs no `update`.
+    // No `update` is needed if the server already reports the carried values.
     if (!this.isOnSession && missingOn(reservation.connection, current) === undefined) {
       this.#carried = this.#ofSession = current;
     }
@@ -103,7 +103,7 @@ export class AppliedSettings {
   /** Called when the client's latest change was evaluated for the server session. */
   async noteSet(reservation: Reservation, options: NativeOptions): Promise<void> {
     this.isOnSession = true;
-    // Behind pgpool-II that has reached only one of the session's servers.
+    // Behind pgpool-II the evaluation has reached only one of the session's servers, so the values are set again.
     if (reservation.connection?.clearsByDiscard) {
       await this.update(reservation, true, { ...options, mayMove: false });
     }
@@ -143,7 +143,7 @@ export class AppliedSettings {
   #callsFor({ connection }: Reservation, assignments: readonly Assignment[]): ReservedCall[] {
     if (assignments.length === 0) return [];
     this.isOnSession = true;
-    // As a read it is repeated if the connection turns out to be dead.
+    // The statement is marked as a read, so that it is retried if the connection turns out to be dead.
     const how = { native: { protocol: "unnamed" }, intent: "read" } as const;
     // pgpool-II sends a SET to all servers of the session, but a query to only one.
     if (connection?.clearsByDiscard) {
@@ -153,7 +153,7 @@ export class AppliedSettings {
   }
 }
 
-/** The assignments that lead from one set of settings to another. The login's own role makes them. */
+/** The assignments that turn `from` into `to`. The role is reset first and set last, so the login role makes the others. */
 function difference(from: Settings, to: Settings): Assignment[] {
   const before = new Map(from?.entries);
   const after = new Map(to?.entries);
@@ -168,8 +168,8 @@ function difference(from: Settings, to: Settings): Assignment[] {
 export type Send = (bound: BoundStatement, settings: Settings) => Promise<RunResult>;
 
 /**
- * The carried settings that one reserved connection lacks. The connector sets them at a transaction's first statement.
- * That is not enough for the queries that span several transactions, and those that reset a setting.
+ * Applies carried settings to each transaction of a reserved connection. The connector sets them at a transaction's first
+ * statement. This class handles the other cases: queries that span several transactions, and resets of a setting.
  */
 export class PerTransaction {
   /** Whether the connector has closed the connection, so that no other client of the pooler gets the settings. */
@@ -179,7 +179,10 @@ export class PerTransaction {
   readonly #missing: SessionSettings;
   readonly #first: Settings;
   #state: TransactionSettings;
-  /** The connector does not notice a transaction that a script or AND CHAIN begins. Whether that has the settings. */
+  /**
+   * Set in a transaction that a script or AND CHAIN began, which the connector does not notice. The value says whether
+   * that transaction has the settings.
+   */
   #unnoticed: "applied" | "missing" | undefined;
 
   constructor(reservation: Reservation, client: CarriedSettings, missing: SessionSettings) {
@@ -210,13 +213,13 @@ export class PerTransaction {
       this.#unnoticed = "applied";
     }
     if (settings) settings = this.#forConnector(settings, plan, isIdle);
-    // With a holdfast session's settings, the core refuses such a text.
+    // If the caller's holdfast session has settings, the reservation refuses SQL that crosses a transaction boundary.
     const mayCross = !callers && control?.movesBoundary === true;
     const script = mayCross && statements > 1 ? new ExtendedScript(plan.text) : undefined;
     const next = this.#follow(plan, script);
     let outcome: RunResult;
     if (script !== undefined) {
-      // The open transaction may have had no statement yet, and so no settings.
+      // Settings are applied with a transaction's first statement, so send a harmless one in case there was none yet.
       if (transactionState === "open" && !this.#unnoticed) {
         await send(unbound("show role"), settings);
       }
@@ -299,7 +302,7 @@ export class PerTransaction {
         "Nothing was sent: change them by a SET of its own outside a transaction, or use set local",
       );
     }
-    // An error would not show whether the script has come this far.
+    // If a later statement of the script failed, it would be unknown whether this statement had run.
     if (!command && !isLast) {
       throw this.#refusal(
         "Nothing was sent: after a RESET of one, send COMMIT, ROLLBACK and savepoint statements by themselves",
@@ -329,7 +332,10 @@ export class PerTransaction {
     });
   }
 
-  /** After its reset a custom setting still exists, which it may not on another server session. So its default is carried. */
+  /**
+   * Removes the committed RESETs from the carried settings. A custom setting still exists after its reset, but may not
+   * exist in another server session, so its default value is carried instead.
+   */
   async #commitResets(): Promise<void> {
     const values = new Map(this.#state.committed?.entries);
     for (const [name] of this.#client.current?.entries ?? []) {
@@ -363,11 +369,11 @@ function unbound(text: string): BoundStatement {
   return { text, values: [], protocol: "unnamed" };
 }
 
-/** A client's settings at one point of a transaction. Its RESETs last only if it commits. */
+/** A client's settings at one point of a transaction. A RESET lasts only if the transaction commits. */
 interface TransactionSettings {
   readonly committed: Settings;
   readonly current: Settings;
-  /** Only those after the first RESET. Any other has the `committed` settings. */
+  /** The savepoints made after the first RESET. Earlier savepoints have the `committed` settings. */
   readonly savepoints: readonly (readonly [name: string, settings: Settings])[];
 }
 
@@ -410,7 +416,7 @@ function afterControl(
 const PREVENTED =
   /^(?:vacuum|cluster|reindex|repack)\b|^(?:create|alter|drop) (?:database|tablespace|subscription|system)$|^(?:commit|rollback) prepared$/;
 const REQUIRED = /^(?:lock|declare|set local|set constraints)\b/;
-/** Spares other texts the lexer. */
+/** A cheap first test, so that SQL without any of these words is not tokenized. */
 const KEYWORD =
   /\b(?:vacuum|cluster|reindex|repack|database|tablespace|subscription|system|prepared|lock|declare|set)\b/i;
 const READS_OR_WRITES = /^(?:select|insert|update|delete)$/;
@@ -429,7 +435,10 @@ function differsInBlock({ text, classification: { statements, queryType } }: Pla
   return PREVENTED.test(words) || REQUIRED.test(words);
 }
 
-/** Whether a setting can change what such a statement does. Index expressions are immutable, but for their literals. */
+/**
+ * Whether a setting can affect a statement that `differsInBlock`. Formats matter only to procedures and to literals,
+ * because index expressions are otherwise immutable.
+ */
 function affects(name: string, { text, classification }: Plan): boolean {
   if (FORMATS.test(name)) return classification.queryType === "procedure" || /['$]/.test(text);
   return !WITHOUT_EFFECT.test(name);

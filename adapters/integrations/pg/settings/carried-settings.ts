@@ -1,8 +1,10 @@
 /**
- * The settings that a `pg` client has set, and that are applied wherever its statements run.
+ * Carried settings: the values that a `pg` client has set with SET or `set_config()`. They are applied on every
+ * connection that runs its statements, so that a SET does not pin the client to one connection.
  *
- * A statement that only changes settings is sent in its transaction-local form. The server checks it and returns the
- * resulting values, and nothing stays on the connection. On a session that the client keeps, it is sent as it is.
+ * A statement that only changes settings is evaluated: it is sent in its transaction-local form, the server checks it and
+ * returns the resulting values, and nothing stays on the connection. If the client keeps its server session anyway
+ * (`onSession`), the statement is sent unchanged.
  *
  * @module
  */
@@ -20,12 +22,12 @@ import { type BoundStatement, commandResult, type RawStatementResult } from "../
 import type { StatementEffects } from "../../../../src/statement/session/session-use.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 
-/** Such a name needs no escaping, and the server does not shorten it. */
+/** The setting names that can be carried: they need no escaping, and the server does not truncate them. */
 const NAME = /^[a-z_]\w{0,62}(?:\.[a-z_]\w{0,62})*$/i;
-/** These take effect before, after or between transactions, or cannot be set again with the same result. */
+/** Settings that take effect outside a transaction's statements, or cannot be set again with the same result. */
 const NOT_CARRIED =
   /^(?:(?:default_)?transaction_\w+|(?:log|tcp)_\w+|\w+_preload_libraries|idle_session_timeout|client_connection_check_interval|session_authorization|temp_buffers|seed|all)$/;
-/** holdfast reads SQL texts and results by these values, so no others are carried. */
+/** Settings that are carried only with these values, which holdfast assumes when it parses SQL and decodes results. */
 const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
   ["client_encoding", "UTF8"],
   ["standard_conforming_strings", "on"],
@@ -39,14 +41,14 @@ export type Evaluate = (bound: BoundStatement, settings: Settings) => Promise<Re
 /** The carried settings of one client. */
 export class CarriedSettings {
   current: Settings;
-  /** Whether they had to be sent with the last statement, on a connection that could have kept them. */
+  /** Whether the settings had to be sent with the last statement, on a connection that could have kept them. */
   wereSent = false;
   /** The connections that may lead through a transaction pooler. An inconclusive test is too slow to repeat. */
   readonly pooled: WeakSet<object> = new WeakSet();
   /** The running query, if settings were added to its text. */
   script: ExtendedScript | undefined;
 
-  /** Returns those that have to be sent with a statement on an unreserved connection. */
+  /** Returns the settings that have to be sent with a statement on an unreserved connection. */
   toSendOn(connection: Connection): Settings {
     const missing = missingOn(connection, this.current);
     this.wereSent = missing !== undefined && connection.processId !== undefined;
@@ -54,8 +56,8 @@ export class CarriedSettings {
   }
 
   /**
-   * Evaluates a text of `commands`, and resolves to the results that the text itself would have. `undefined`: its
-   * settings cannot be carried. Nothing changes then, nor after an error.
+   * Evaluates the `commands` of `bound`, records the new values, and resolves to the results that `bound` would have had.
+   * Resolves to `undefined` if the settings cannot be carried. In that case, and after an error, `current` is unchanged.
    */
   async change(
     commands: readonly SettingCommand[],
@@ -150,7 +152,10 @@ function applyChanges(
   return dependsOnRole;
 }
 
-/** A script is one transaction. It reads with `set_config()`, which fails if the role may not call that function. */
+/**
+ * Builds a script that sets the values and reads them back. SET LOCAL works because a script is one transaction. Reading
+ * through `set_config()` also tests that the role may call that function, which later applies the values.
+ */
 function scriptOf(changes: readonly Change[], original?: string): BoundStatement {
   const sets = changes.map(({ name, resets, local }) =>
     resets ? `set local ${assignment(name, null)}; ` : `${local}; `
@@ -189,7 +194,10 @@ export function isRejection(error: unknown): error is HoldfastError {
     (error.kind === "statement" || error.sqlState === "57014" || error.code === "USAGE");
 }
 
-/** Whether the server has refused a name, a value or the right to set it. Other errors may be the evaluation's own. */
+/**
+ * Whether the server has refused a setting's name or value, or the right to set it. Other errors may come from the
+ * rewritten statement, and not from the application's.
+ */
 export function isAboutSetting({ sqlState = "", routine = "" }: HoldfastError): boolean {
   return /^(?:22|42704|55P02)/.test(sqlState) ||
     /^(?:set_config_|call_\w+_check_hook)/.test(routine);
@@ -253,7 +261,7 @@ function commandOf(
       if (!resets) local = `set local ${text.slice(scopeAt, end)}`;
       return { tag: verb === "set" ? "SET" : "RESET", names, resets, local };
     }
-    // As long as `false`, so positions in both texts are equal.
+    // `true ` has the length of the `false` that it replaces, so error positions are the same in both texts.
     local += `${text.slice(local.length, scopeAt)}true `;
   }
   return local
@@ -280,7 +288,7 @@ export class ExtendedScript {
     return this.#head + this.#source.slice(this.#copied);
   }
 
-  /** Passes one statement of the source. */
+  /** Records that the next result belongs to a statement of the application. */
   keep(): void {
     this.#isOriginal.push(true);
   }
@@ -301,7 +309,7 @@ export class ExtendedScript {
     return results.filter((_, at) => this.#isOriginal[at] !== false);
   }
 
-  /** The server counts characters, from 1. */
+  /** Maps an error position back to the application's text. The server counts characters, from 1. */
   originalPosition(position: number): number {
     const before = Array.from(this.text).slice(0, position - 1).join("");
     return this.#added.reduce(

@@ -28,7 +28,10 @@ export interface HiddenEffects extends StateEffects {
   readonly locks: boolean;
 }
 
-/** The effects of one name and the names in its functions; or those of several, and the names that are due. */
+/**
+ * For one name: its effects, and in `names` the objects that its functions use. For a total of several names (`totalOf`):
+ * their combined effects, and in `names` those that are missing from the cache or have expired.
+ */
 type Entry = Record<keyof HiddenEffects, boolean> & { askedAt: number; names: Set<string> };
 type Entries = Map<string, Entry>;
 type Ask = (text: string) => Promise<readonly unknown[]>;
@@ -45,7 +48,7 @@ export class CatalogCache {
 export class Catalog {
   readonly #session: NativeSession;
   readonly #cache: CatalogCache;
-  /** The latest lookup, and its names until it starts. */
+  /** The latest lookup. Until it starts, `#batch` collects the names that it will ask for. */
   #latest: Promise<Entries | undefined> | undefined;
   #batch: Set<readonly string[]> | undefined;
 
@@ -59,7 +62,10 @@ export class Catalog {
     return epochMs() < this.#cache.pausedUntil;
   }
 
-  /** Answers from the cache, and refreshes it in the background. At twice its age, a name counts as not cached. */
+  /**
+   * Answers from the cache, and refreshes expired names in the background. After twice `MAX_AGE_MS` it returns
+   * `undefined`.
+   */
   effectsOf(names: readonly string[]): HiddenEffects | undefined {
     const { totals, entries } = this.#cache;
     let total = totals.get(names);
@@ -74,7 +80,7 @@ export class Catalog {
     return total;
   }
 
-  /** Asks for the names that are due, through `ask` if that is given. Resolves to `undefined` after a failure. */
+  /** Looks up the missing and expired names, through `ask` if given. Resolves to `undefined` after a failure. */
   async lookUp(names: readonly string[], ask?: Ask): Promise<HiddenEffects | undefined> {
     const total = totalOf(names, this.#cache.entries);
     if (total.names.size === 0) return total;
@@ -83,7 +89,7 @@ export class Catalog {
     return entries && totalOf(names, entries);
   }
 
-  /** Forgets everything. A running lookup goes on with the old entries. */
+  /** Empties the cache, as after a schema change. A running lookup continues with the old entries. */
   noteChange(): void {
     this.#cache.entries = new Map();
     this.#cache.totals = new WeakMap();
@@ -149,7 +155,7 @@ function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Ent
   for (const row of rows) {
     const [, name, volatility, language, source, targets] = row;
     const isVolatile = volatility === "v", code = source ?? `${name}(`;
-    // Dynamic SQL counts only in a volatile function, and so does code that cannot be searched.
+    // Dynamic SQL, and code that cannot be searched, are assumed to leave state only in a volatile function.
     const { sets, holds } = effectsByKeywords(
       isVolatile ? code : code.replace(/execute/gi, ""),
       !!targets,
@@ -173,7 +179,7 @@ function addUsedNames(
   [, name, volatility, , source, targets]: CatalogRow,
 ): void {
   const isVolatile = volatility === "v", code = source ?? name;
-  // A trigger builds a table's name from its own table, its arguments, or a prefix in its source.
+  // A trigger with dynamic SQL may build a table's name from its own table, its arguments, or a prefix in its source.
   const built = targets && /execute/i.test(code) ? targets.replaceAll("\\000", " ") : "";
   for (const next of namesIn(built, "p", "p", true)) names.add(`${next}_`);
   for (const next of namesIn(`${source ?? ""} ${built}`, isVolatile ? "w" : "r", "g", true)) {

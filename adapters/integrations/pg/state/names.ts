@@ -11,7 +11,7 @@ import { isKnown } from "../../../../src/statement/functions/known-functions.ts"
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 
-/** Statements that evaluate no expression. Of the definitions, those that fill or check a table do. */
+/** Statements that evaluate no expression. This excludes DDL that fills or validates a table. */
 const RUNS_NOTHING =
   /^(?:begin|start|commit|rollback|set|reset|show|drop|comment|grant|revoke|alter(?![^]*\b(?:validate|using)\b)|create(?![\w\s]*\btable\b[^]*\bas[\s(]+(?:select|with|values|table|execute)))\b/i;
 /** Functions that run a string as SQL, and what `LITERALS` leaves of a nested comment. */
@@ -21,13 +21,13 @@ const LITERALS =
 /** A word, a quoted name or an operator. In code a quote may be unpaired, so the search also goes on inside quotes. */
 const NAMES =
   /([a-z_\x80-\uffff][\w$\x80-\uffff]*)|((?:"[^"\0]*")+)|\d\w*|([-+*/<>=]{0,62}(?:[~!@#%^&|`?][-+*/<>=~!@#%^&|`?]*|[*/<>=])|[-+])/gi;
-/** What stands before a table, a type, or a function that is called as `row.name`. An alias has none of it. */
+/** The text before a table, a type, or a function that is called as `row.name`. It does not match before an alias. */
 const BEFORE =
   /(?<=(?:[,(.:]|\b(?:from|join|into|update|table|only|using|truncate|copy))\s*)|(?<=\bas\s*)(?:\S{1,63}|"[^"]+")\s*(?:\)|array\b)/iy;
 /** What follows a qualifier, a function, and the type of an array or a literal. */
 const AFTER = /\s*(?:[.([']|\$(?!\d)|e')|/iy;
 
-/** The names of plain reads and writes, which many texts that differ only in their literals share. */
+/** Caches the names of plain reads and writes by their text without literals, which many statements share. */
 const similar = new TextCache<readonly string[]>();
 
 /** The names of a statement. `except` is a function that the statement itself creates and drops. */
@@ -65,7 +65,10 @@ function callsUnknown(statement: string): boolean {
   return calls?.some((name) => !isKnown(name, undefined, "postgres")) === true;
 }
 
-/** The names in `text`, with the letters `use` and `call`. In code every word counts, also in strings. */
+/**
+ * Returns the names in `text` with the prefix `use`, and those of functions also with `call`. With `isCode`, every word
+ * counts, even inside a string.
+ */
 export function namesIn(text: string, use: string, call: string, isCode: boolean): Set<string> {
   const names = new Set<string>();
   for (let match; (match = NAMES.exec(text)) !== null;) {

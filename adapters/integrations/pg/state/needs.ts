@@ -28,7 +28,7 @@ export interface SessionNeeds {
   readonly isPlainRead: boolean;
   /** The session state that the statement may leave, apart from sequence values. */
   readonly effects: HiddenEffects;
-  /** The objects that it may use, unless `effects` includes theirs. */
+  /** The database objects that the statement may use (`names.ts`). Empty once `effects` includes their effects. */
   readonly names: readonly string[];
   /** Whether it calls a function or a procedure of the application, or is a DO block. */
   readonly runsCode: boolean;
@@ -65,7 +65,7 @@ export function needsOf(plan: Plan): SessionNeeds {
   return needs;
 }
 
-/** Adds what the catalog says of the statement's names, if it has been asked. */
+/** Adds the hidden effects of the statement's objects. `hidden` is `undefined` if the catalog has not been asked. */
 export function checkedNeeds(needs: SessionNeeds, hidden: HiddenEffects | undefined): SessionNeeds {
   if (hidden === undefined) return needs;
   if (!hasEffects(hidden)) return { ...needs, names: [] };
@@ -140,7 +140,7 @@ function visibleEffects({ text, classification, session, effects = [] }: Plan): 
   if (!classification.leavesState && !effects.some(({ verb }) => verb === "declare")) {
     return NO_EFFECTS;
   }
-  // With `standard_conforming_strings` off, the server ends such a string elsewhere.
+  // With `standard_conforming_strings` off, `\'` does not end a string, so the server may parse the text differently.
   const isAmbiguous = text.includes("\\'");
   return effects.map(({ verb, start, end, leavesState, calls, changes }, i) => {
     const states = calls.map((name) => stateOf(name, "postgres"));
@@ -179,9 +179,9 @@ export class SessionStateTracker implements HiddenEffects {
   locks = false;
   /** Whether a transaction was open after the last response. It keeps its value when the connection is lost. */
   isInTransaction = false;
-  /** The names in its statements that the catalog has not been asked about. */
+  /** The objects used on the connection that the catalog has not been asked about. */
   readonly unchecked: Set<string> = new Set();
-  /** Whether a function of the application may be among them. */
+  /** Whether `unchecked` may include a function of the application. */
   hasUncheckedCalls = false;
   hadState = false;
   /** Whether code has run that holdfast does not parse. */
@@ -193,8 +193,8 @@ export class SessionStateTracker implements HiddenEffects {
    */
   hasSequences = false;
   /**
-   * Whether the client has defined a function, view or trigger that may leave session state since its checkout. That may
-   * be gone when the catalog is asked, so later statements are assumed to leave state.
+   * Whether, since its checkout, the client has defined a function, view or trigger that may leave session state. The
+   * object may be dropped before the catalog is asked, so later statements are assumed to leave state.
    */
   hasDefinedState = false;
   /** Counts the statements that may have acquired a resource. */
@@ -235,7 +235,7 @@ export class SessionStateTracker implements HiddenEffects {
     this.#add(effects, true);
   }
 
-  /** The known effects remain: their statement may be running again on another connection. */
+  /** Called when the connection is given up. Known effects remain, because their statement may be retried on another one. */
   forgetSession(): void {
     this.unchecked.clear();
     this.hasUncheckedCalls = this.hasSequences = this.needsReset = false;

@@ -29,7 +29,7 @@ export function runInCallerContext(entry: QueuedCall | undefined, serve: () => v
   else context.runInAsyncScope(serve);
 }
 
-/** Calls `fail` when the caller may wait no longer, possibly at once. The returned function ends the watch. */
+/** Calls `fail` at the caller's timeout or abort, possibly at once. The returned function stops watching both. */
 export function watchLimits(
   group: ClientGroup,
   caller: NativeSession,
@@ -61,7 +61,7 @@ export function watchLimits(
   return stop;
 }
 
-/** Waits within the caller's limits for work that never rejects, and that goes on for other callers. */
+/** Awaits `work` until the caller's timeout or abort. `work` must never reject, and continues for other callers. */
 export function withinLimits<T>(
   group: ClientGroup,
   caller: NativeSession,

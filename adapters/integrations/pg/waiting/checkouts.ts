@@ -1,6 +1,7 @@
 /**
- * The idle clients of a `pg.Pool`, and the callers that wait for one. Each is served in its own asynchronous context. Those
- * whose session has a timeout or a signal wait no longer than that, and in the order of holdfast's own queue.
+ * Manages the idle clients of a `pg.Pool`, and the callers that wait for a client. Each caller is served in its own
+ * asynchronous context. If its holdfast session has a timeout or a signal, these limit the wait, and holdfast's
+ * `WaitQueue` decides the order.
  *
  * @module
  */
@@ -21,9 +22,9 @@ interface PendingItem extends QueuedCall {
 interface Checkout extends Queued {
   readonly item: PendingItem;
   readonly signal: AbortSignal | undefined;
-  /** When it left the queue. */
+  /** The time at which the caller left the queue to get a client. */
   heldAt?: number;
-  /** Ends the watch of its limits. */
+  /** Stops watching the caller's timeout and signal. */
   stop?: () => void;
 }
 
@@ -52,7 +53,7 @@ export class Checkouts {
     pool._pulseQueue = () => runInCallerContext(this.#putNextFirst(), pulse);
   }
 
-  /** The present caller has just joined the pool's queue. */
+  /** Called, in the caller's context, when `pool.connect()` has queued a checkout. */
   added(): void {
     const { _pendingQueue: pending, idleCount } = this.#pool;
     const item = pending.at(-1) as PendingItem;
@@ -70,7 +71,7 @@ export class Checkouts {
       this.#queue.delete(checkout);
       this.#refuse(checkout, error);
     });
-    // `pg` sets this when `connectionTimeoutMillis` has passed, and has removed the checkout then.
+    // `pg` sets `timedOut` when `connectionTimeoutMillis` expires, after removing the checkout from its own queue.
     if (this.#pool.options.connectionTimeoutMillis) {
       Object.defineProperty(item, "timedOut", {
         configurable: true,
@@ -83,7 +84,7 @@ export class Checkouts {
     }
   }
 
-  /** Tells the queue how the work of a caller that waited has ended. */
+  /** Tells the queue how long a caller held its client, and rejects the waiting callers that the queue then refuses. */
   released(client: pg.PoolClient): void {
     const checkout = this.#holders.get(client);
     if (checkout?.heldAt === undefined) return;
@@ -99,7 +100,7 @@ export class Checkouts {
     }
   }
 
-  /** Gives the place of a client that is still checked out to the next caller. */
+  /** Stops counting a checked-out client towards `max`, so that the next caller gets a new client. */
   freePlace(client: pg.PoolClient): void {
     const pool = this.#pool;
     pool._clients = pool._clients.filter((other) => other !== client);
