@@ -169,8 +169,9 @@ export class ValueConverter {
       const hint = typeHint(params[i]);
       if (Array.isArray(value) && listed?.has(i) === true) {
         // A copy, because the same array may also be a parameter elsewhere.
-        value = value.slice();
-        this.#listItems.add(value);
+        const copy = value.slice();
+        this.#listItems.add(copy);
+        value = copy;
         this.hasListItems = true;
       }
       const sent = hint === 0 && isUntypedObject(value)

@@ -140,8 +140,8 @@ export class RowEvents implements RowReceiver {
     this.#bytes += bytes;
     if (this.#bytes < MAX_HELD_BYTES) return;
     if (this.step === undefined && this.#query.listenerCount?.("row") === 0) return;
-    // A reservation may send its first statement again, which would repeat the rows.
     this.step ??= step;
+    // A reservation may send its first statement again, which would repeat the rows.
     if (this.step !== step) throw new Error(LOST);
     this.#caller.runInAsyncScope(emitSafely, undefined, () => {
       if (rows !== this.#rows) {

@@ -197,7 +197,7 @@ export class StatementSender implements PlanningContext {
       step.commandsAhead++;
       return;
     }
-    this.settings.sent(facts.changes, params, isInTransaction);
+    if (facts.changes.length > 0) this.settings.sent(facts.changes, params, isInTransaction);
     if (mode !== "simple") this.#writeBind(step, plan, values);
   }
 
