@@ -231,7 +231,6 @@ async function handle(
     result = await db.runIn(session, handler);
   } catch (thrown) {
     const added = await delivery?.headerForThrown(thrown);
-    // oxlint-disable-next-line typescript/only-throw-error -- as the handler did
     throw added ? responseWith(thrown as Response, added) : thrown;
   } finally {
     delivery?.end();
