@@ -30,6 +30,13 @@ export interface Choice {
 /** The position of a replica by this selection's probe; `incapable`: its connector never reports one. */
 type ReplicaPosition = bigint | "dead" | "untold" | "incapable";
 
+/** The replicas' positions, in this round and when first reported. */
+interface Positions {
+  readonly now: ReadonlyMap<FailoverEndpoint, ReplicaPosition>;
+  readonly first: Map<FailoverEndpoint, { readonly position: bigint; readonly round: number }>;
+  readonly round: number;
+}
+
 /**
  * Probes all replicas at least twice, as long as `isWanted` holds. `undefined`: no replica that may be promoted is alive,
  * or none is needed any more. Never rejects.
@@ -39,8 +46,7 @@ export async function chooseCandidate(
   from: FailoverEndpoint,
   isWanted: () => boolean,
 ): Promise<Choice | undefined> {
-  // Each replica's position when it was first reported.
-  const first = new Map<FailoverEndpoint, { position: bigint; round: number }>();
+  const first: Positions["first"] = new Map();
   let vague: FailoverEndpoint | undefined;
   for (let round = 0; round < MAX_ROUNDS; round++) {
     if (round > 0 && (await wait(client, undefined, APART_MS)) === "closed") return undefined;
@@ -50,29 +56,16 @@ export async function chooseCandidate(
       round > 0 && requestCheck(client.scope, from),
     ]);
     if ((old !== false && old.alive) || !isWanted()) return undefined;
-    for (const [to, position] of now) {
-      if (typeof position !== "bigint") continue;
-      const before = first.get(to);
-      if (before === undefined) first.set(to, { position, round });
-      // Its position has moved: a server sends it changes.
-      else if (position > before.position) return { to, because: stillReceives(to.id) };
-    }
+    const positions: Positions = { now, first, round };
+    const moving = findMoving(positions);
+    if (moving !== undefined) return { to: moving, because: stillReceives(moving.id) };
     const living = [...now.keys()].filter((endpoint) => {
       return now.get(endpoint) !== "dead" && mayBecomePrimary(client, endpoint);
     });
-    if (living[0] === undefined) return undefined;
+    if (living.length === 0) return undefined;
     if (round === 0) continue;
-    // If no replica can report a position, all are equal. Otherwise each has to report it twice.
-    if (living.every((one) => now.get(one) === "incapable")) return { to: living[0] };
-    vague = living.find((one) =>
-      typeof now.get(one) !== "bigint" || first.get(one)?.round === round
-    );
-    if (vague !== undefined) continue;
-    return {
-      to: living.reduce((best, one) =>
-        (now.get(one) as bigint) > (now.get(best) as bigint) ? one : best
-      ),
-    };
+    vague = findWithoutPosition(living, positions);
+    if (vague === undefined) return { to: mostAdvanced(living, positions) };
   }
   return vague &&
     {
@@ -126,4 +119,38 @@ function mayBecomePrimary(
   return [...client.endpoints.values()].every(({ askedToPromote }) =>
     askedToPromote.every((other) => other === id)
   );
+}
+
+/** A replica whose position has moved since its first report: a server sends it changes. */
+function findMoving({ now, first, round }: Positions): FailoverEndpoint | undefined {
+  for (const [endpoint, position] of now) {
+    if (typeof position !== "bigint") continue;
+    const before = first.get(endpoint);
+    if (before === undefined) first.set(endpoint, { position, round });
+    else if (position > before.position) return endpoint;
+  }
+  return undefined;
+}
+
+/** A replica that has not reported its position twice, although it can or others have. */
+function findWithoutPosition(
+  living: readonly FailoverEndpoint[],
+  { now, first, round }: Positions,
+): FailoverEndpoint | undefined {
+  if (living.every((endpoint) => now.get(endpoint) === "incapable")) return undefined;
+  return living.find((endpoint) => {
+    return typeof now.get(endpoint) !== "bigint" || (first.get(endpoint)?.round ?? round) === round;
+  });
+}
+
+function mostAdvanced(living: readonly FailoverEndpoint[], { now }: Positions): FailoverEndpoint {
+  const positionOf = (endpoint: FailoverEndpoint): bigint => {
+    const position = now.get(endpoint);
+    // If no replica reports a position, all are equal.
+    return typeof position === "bigint" ? position : -1n;
+  };
+  return living.reduce((
+    best,
+    endpoint,
+  ) => (positionOf(endpoint) > positionOf(best) ? endpoint : best));
 }

@@ -165,6 +165,6 @@ function inTime<T>(connection: Connection, answer: Promise<T>, bound: Bound): Pr
   return withTimeout(answer, bound, () => {
     // A test that still runs would delay the next statement.
     connection.destroy();
-    return new Error();
+    return new Error("The pooler test timed out");
   });
 }

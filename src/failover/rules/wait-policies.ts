@@ -9,6 +9,8 @@ import { REJOIN_EXPECTED_MS } from "../../topology/rules/rejoin-status.ts";
 
 /** How a call waits. */
 export interface WaitPolicy {
+  /** What it waits for: the end of a search or of this process's failover, or an endpoint that can serve it. */
+  readonly awaits: "search" | "endpoint";
   /**
    * The longest wait. `window` is `buffer.windowMs`: only those calls count for the queue's limit and in the statistics,
    * because the others wait for a moment and also where the options turn waiting off.
@@ -18,20 +20,18 @@ export interface WaitPolicy {
   readonly failsWith: "noPrimary" | "cause";
 }
 
-/**
- * The roles are not known yet, or turned out wrong. The call waits for the end of a search or of this process's
- * failover, which the probes' timeouts limit. Under the other policies it waits for an endpoint that can serve it.
- */
-export const DISCOVERY: WaitPolicy = { maxMs: Infinity, failsWith: "noPrimary" };
+/** The roles are not known yet, or turned out wrong. The probes' timeouts end the wait. */
+export const DISCOVERY: WaitPolicy = { awaits: "search", maxMs: Infinity, failsWith: "noPrimary" };
 
 /** A failover is known to come: by the options, because this process runs one, or because the primary became a replica. */
-export const FAILOVER: WaitPolicy = { maxMs: "window", failsWith: "noPrimary" };
+export const FAILOVER: WaitPolicy = { awaits: "endpoint", maxMs: "window", failsWith: "noPrimary" };
 
 /** The endpoints that could serve the call are out. One may come back, or the platform may promote another. */
-export const RECOVERY: WaitPolicy = { maxMs: "window", failsWith: "cause" };
+export const RECOVERY: WaitPolicy = { awaits: "endpoint", maxMs: "window", failsWith: "cause" };
 
 /** After a failover the replicas get no reads until they follow the new primary. */
 export const REJOIN: WaitPolicy = {
+  awaits: "endpoint",
   maxMs: REJOIN_EXPECTED_MS,
   failsWith: "cause",
 };

@@ -13,7 +13,7 @@ import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
-import { DISCOVERY, waitEndsAt } from "../rules/wait-policies.ts";
+import { waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
 import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
 import { ensureRounds, runRoundIfDue } from "./probe-rounds.ts";
@@ -71,7 +71,7 @@ function waitInQueue(
 ): MissingFacts {
   const { operation, policy } = call;
   const { runningFailover, requestWatchdog } = client;
-  if (policy !== DISCOVERY) ensureRounds(client);
+  if (policy.awaits === "endpoint") ensureRounds(client);
   else if (runningFailover === undefined) {
     connectDuringSearch(operation.scope);
     void searchPrimary(operation.scope);
@@ -129,7 +129,7 @@ function leave(
     const endpoint = client.endpoints.get(id);
     return endpoint !== undefined && !hasAnswered(client, endpoint);
   });
-  if (policy !== DISCOVERY) return undefined;
+  if (policy.awaits === "endpoint") return undefined;
   const unheard = unheardEndpoint(client);
   const retry = unheard && retryLogin(unheard, operation);
   operation.searched = retry === undefined;

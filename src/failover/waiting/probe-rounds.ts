@@ -13,7 +13,7 @@ import { isFailoverServer } from "../server-sessions.ts";
 import { reportAnswered, reportRecovered } from "../../health/record-attempt.ts";
 import { isRejoining } from "../../health/rejoining.ts";
 import type { SharedState } from "../../sharing/state.ts";
-import { DISCOVERY, FAILOVER } from "../rules/wait-policies.ts";
+import { FAILOVER } from "../rules/wait-policies.ts";
 import {
   availablePrimary,
   hasAnswered,
@@ -60,7 +60,7 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
   const now = client.runtime.clock.now();
   if (call.state !== "waiting") return;
   // A search is the request's own, and ends its wait by itself. The end of another request's failover does not.
-  if (call.policy === DISCOVERY) {
+  if (call.policy.awaits === "search") {
     return scope.pending.primarySearch === undefined ? admitWaiting(client) : undefined;
   }
   const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;

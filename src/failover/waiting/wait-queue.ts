@@ -7,7 +7,7 @@
 
 import type { AdmissionTicket } from "../../call/state.ts";
 import { type BufferingEvent, mayAdmit, notBuffering, stepBuffering } from "../rules/buffering.ts";
-import { DISCOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
+import type { WaitPolicy } from "../rules/wait-policies.ts";
 import type {
   BufferSettings,
   FailoverClient,
@@ -201,7 +201,7 @@ function mayGoOn(
   policy: WaitPolicy,
   operation: FailoverOperation,
 ): boolean {
-  if (policy === DISCOVERY) {
+  if (policy.awaits === "search") {
     return client.runningFailover === undefined &&
       operation.scope.pending.primarySearch === undefined;
   }
