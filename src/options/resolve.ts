@@ -6,8 +6,13 @@
 
 import { requestRefusal } from "../sessions/require-tenant.ts";
 import type { CircuitOptions } from "../health/rules/circuit-breaker.ts";
-import { STRATEGY_NAMES, strategyFor } from "../routing/balance/mod.ts";
-import type { Strategy } from "../routing/balance/strategy.ts";
+import {
+  byWeights,
+  DEFAULT_BALANCING,
+  STRATEGIES,
+  STRATEGY_NAMES,
+} from "../routing/balance/mod.ts";
+import type { Balancing, Strategy } from "../routing/balance/strategy.ts";
 import type { ConfiguredEndpoint, Settings } from "../client/settings.ts";
 import { CLUSTER_DEFAULTS } from "../model/cluster-rules.ts";
 import { type QueryLogOptions, withQueryLog } from "../observability/query-log.ts";
@@ -27,7 +32,6 @@ import type { readTokens } from "./tokens.ts";
 import { readPreference } from "./read-preference.ts";
 import { at, Inspector, objectWith } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
-import { powerOfTwoChoices } from "../routing/balance/strategies.ts";
 import type { OwnFunctions } from "../statement/statement-cache.ts";
 import type { HoldfastOptions } from "./types.ts";
 
@@ -75,7 +79,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const settings = {
     readPreference: read(given["readPreference"], readPreference) ??
       { ...group("readPreference"), mode: "primary", tags: [] },
-    balance: read(given["balance"], readBalance) ?? powerOfTwoChoices,
+    balance: read(given["balance"], readBalance) ?? DEFAULT_BALANCING,
     execution,
     circuit,
     retryBudget: group("retryBudget"),
@@ -167,8 +171,9 @@ function refuseWithoutCapability(
   needs("hedgedReads", "hedge", hedge !== undefined);
 }
 
-function readBalance(inspector: Inspector, value: unknown): Strategy {
-  if (typeof value === "function") return value as Strategy;
+function readBalance(inspector: Inspector, value: unknown): Balancing {
+  // No read waits for measurements for a user's own function.
+  if (typeof value === "function") return { pick: value as Strategy, needs: [] };
   if (typeof value === "object" && value !== null) {
     const given = inspector.record("balance", value);
     inspector.onlyKnown("balance", given, ["strategy", "weights"]);
@@ -178,9 +183,10 @@ function readBalance(inspector: Inspector, value: unknown): Strategy {
     const valid = Object.entries(weights).map(([id, weight = rule.default]) =>
       [id, inspector.check(at("balance.weights", id), weight, rule) ? Number(weight) : 0] as const
     );
-    return strategyFor("weightedRoundRobin", Object.fromEntries(valid));
+    return byWeights(Object.fromEntries(valid));
   }
-  return strategyFor(inspector.word("balance", value, STRATEGY_NAMES) ?? "p2c");
+  const name = inspector.word("balance", value, STRATEGY_NAMES);
+  return name === undefined ? DEFAULT_BALANCING : STRATEGIES[name];
 }
 
 function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | undefined {

@@ -62,7 +62,7 @@ export function pickBest(
   const candidates = best.length > 1 ? afterSlowStart(client, best, now) : best;
   if (preselected !== undefined && candidates.includes(preselected.member)) return preselected;
   draw.now = now;
-  const member = client.settings.balance(candidates, draw);
+  const member = client.settings.balance.pick(candidates, draw);
   draw.turn++;
   if (candidates.includes(member)) return endpoints.get(member.endpoint.id);
   throw new UsageError("The balance function has to return one of the candidates it is given");

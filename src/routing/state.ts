@@ -13,12 +13,12 @@ import type {
 } from "../health/state.ts";
 import type { Safety } from "../model/statement.ts";
 import type { Topology } from "../model/topology.ts";
-import type { BalanceContext, Strategy } from "./balance/strategy.ts";
+import type { BalanceContext, Balancing } from "./balance/strategy.ts";
 import type { Tier } from "./rules/route.ts";
 
 /** The settings for server selection, and those of the folders below. */
 export interface RoutingSettings extends HealthSettings {
-  readonly balance: Strategy;
+  readonly balance: Balancing;
 }
 
 /** The cached tiers for the two kinds of calls that are by far the most frequent. */

@@ -1,5 +1,5 @@
 /**
- * `nearest`, `responseTime`, `healthBased` and `maxLagMs` choose by measurements, which a new client does not have. Its
+ * `nearest`, `maxLagMs` and some balancing strategies choose by measurements, which a new client does not have. Its
  * read checks the candidates at once, with their logins, and then runs on one of those connections. Reads with other
  * options measure nothing.
  *
@@ -8,7 +8,6 @@
 
 import { COMPARISON_MS } from "../../health/replication-lag.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { healthBased, responseTime } from "../../routing/balance/strategies.ts";
 import { type Criteria, isDue, isMeasured, renewalMs } from "../../routing/rules/measurements.ts";
 import { isFresh, possibleTiers } from "../../routing/rules/route.ts";
 import { patienceMs } from "../rules/silence.ts";
@@ -28,11 +27,16 @@ export function missingMeasurements(
   const { mode, maxLagMs } = operation.preference;
   if (mode === "primary" || operation.work !== "read") return undefined;
   const { settings, endpoints } = client;
-  const distance = mode === "nearest" || settings.balance === responseTime;
-  const score = settings.balance === healthBased;
-  if (maxLagMs === undefined && !distance && !score) return undefined;
+  const { needs } = settings.balance;
+  if (maxLagMs === undefined && mode !== "nearest" && needs.length === 0) return undefined;
   if (operation.pinnedConnection?.lease !== undefined) return undefined;
-  const criteria = { maxLagMs, distance, score, intervalMs: settings.probe.intervalMs };
+  const criteria: Criteria = {
+    maxLagMs,
+    distance: mode === "nearest" || needs.includes("distance"),
+    score: needs.includes("score"),
+    lag: needs.includes("lag"),
+    intervalMs: settings.probe.intervalMs,
+  };
   operation.lagsAsOf = operation.now;
   for (const endpoint of endpoints.values()) {
     const { sleep } = describeServer(client, endpoint, operation.now);
@@ -74,7 +78,9 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
     // A silent endpoint must not use up a short timeout.
     const latest = (since + deadlineAt) / 2;
     for (const tier of tiers) {
-      const criteria = tier.length > 1 ? wanted : { ...wanted, distance: false, score: false };
+      const criteria = tier.length > 1
+        ? wanted
+        : { ...wanted, distance: false, score: false, lag: false };
       const canServe = tier.some((one) =>
         !awaited.has(one) && isMeasured(one, criteria, since) &&
         isFresh(one.member, preference)

@@ -42,13 +42,17 @@ export function requestSuccessor(
   }
 }
 
-/** Has the endpoint measured: its distance, with `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
+/** Has the endpoint measured: its distance, with `lag` or `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
 export async function requestMeasurement(
   scope: HealthScope,
   endpoint: HealthEndpoint,
-  { maxLagMs, score }: { readonly maxLagMs: number | undefined; readonly score: boolean },
+  { maxLagMs, lag, score }: {
+    readonly maxLagMs: number | undefined;
+    readonly lag?: boolean;
+    readonly score: boolean;
+  },
 ): Promise<void> {
-  const isFull = score || maxLagMs !== undefined;
+  const isFull = score || lag === true || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
   const found = await probe(scope, endpoint, isFull ? "full" : "quick");
   // A check that ended with its request says nothing against the endpoint.

@@ -12,16 +12,20 @@ import {
   responseTime,
 } from "./strategies.ts";
 import { roundRobin, weightedRoundRobin } from "./round-robin.ts";
-import type { Strategy, StrategyName } from "./strategy.ts";
+import type { Balancing, StrategyName } from "./strategy.ts";
 
-const STRATEGIES: Readonly<Record<StrategyName, Strategy>> = {
-  p2c: powerOfTwoChoices,
-  roundRobin,
-  weightedRoundRobin: /* @__PURE__ */ weightedRoundRobin(),
-  leastConnections,
-  random,
-  responseTime,
-  healthBased,
+/** The strategy of a client that names none. */
+export const DEFAULT_BALANCING: Balancing = { pick: powerOfTwoChoices, needs: [] };
+
+/** Each strategy with the measurements that it needs. */
+export const STRATEGIES: Readonly<Record<StrategyName, Balancing>> = {
+  p2c: DEFAULT_BALANCING,
+  roundRobin: { pick: roundRobin, needs: [] },
+  weightedRoundRobin: /* @__PURE__ */ byWeights(),
+  leastConnections: { pick: leastConnections, needs: [] },
+  random: { pick: random, needs: [] },
+  responseTime: { pick: responseTime, needs: ["distance"] },
+  healthBased: { pick: healthBased, needs: ["score", "lag"] },
 };
 
 /** All names, for error messages. */
@@ -29,14 +33,7 @@ export const STRATEGY_NAMES: readonly StrategyName[] = /* @__PURE__ */ Object.ke
   STRATEGIES,
 ) as StrategyName[]; // its own keys
 
-/**
- * The built-in strategy of a name.
- *
- * @param weights `weightedRoundRobin` only: weights by endpoint id, instead of the endpoints' own
- */
-export function strategyFor(
-  name: StrategyName,
-  weights?: Readonly<Record<string, number>>,
-): Strategy {
-  return name === "weightedRoundRobin" ? weightedRoundRobin(weights) : STRATEGIES[name];
+/** Weighted round robin. `weights`: weights by endpoint id, instead of the endpoints' own. */
+export function byWeights(weights?: Readonly<Record<string, number>>): Balancing {
+  return { pick: weightedRoundRobin(weights), needs: [] };
 }

@@ -22,6 +22,16 @@ export interface BalanceContext {
  */
 export type Strategy = (candidates: readonly Member[], draw: BalanceContext) => Member;
 
+/** What only a health check finds out about a candidate: its `load.lagMs`, `load.score` and `load.roundTripMs`. */
+export type Measurement = "lag" | "score" | "distance";
+
+/** A strategy with the measurements that it reads. */
+export interface Balancing {
+  readonly pick: Strategy;
+  /** A read has these measured before the pick, because a new client has none (`call/selection/measurements.ts`). */
+  readonly needs: readonly Measurement[];
+}
+
 /** The built-in load balancing strategies. */
 export type StrategyName =
   | "roundRobin"

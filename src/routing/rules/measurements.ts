@@ -7,6 +7,7 @@
 
 import { peakMs } from "../../health/rules/load.ts";
 import type { Member } from "../../model/topology.ts";
+import type { Measurement } from "../balance/strategy.ts";
 
 /** Stands in for `probe.intervalMs` where that is 0 (our choice). */
 const WITHOUT_CHECKS_MS = 1_000;
@@ -28,10 +29,8 @@ export interface Measured {
 }
 
 /** What a read's selection depends on. */
-export interface Criteria {
+export interface Criteria extends Readonly<Record<Measurement, boolean>> {
   readonly maxLagMs: number | undefined;
-  readonly distance: boolean;
-  readonly score: boolean;
   /** `probe.intervalMs`. */
   readonly intervalMs: number;
 }
@@ -67,12 +66,19 @@ export function isLagChecked(
     at <= (endpoint.measuredAt ?? -Infinity) + (intervalMs || WITHOUT_CHECKS_MS);
 }
 
+/** Whether the strategy reads what only a full health check of this endpoint finds. A primary has no lag. */
+function needsVitals({ member }: Measured, { score, lag }: Criteria): boolean {
+  return score || (lag && member.role !== "primary");
+}
+
 /** Whether a selection can rest on what is known. */
 export function isMeasured(endpoint: Measured, criteria: Criteria, at: number): boolean {
-  const { maxLagMs, distance, score, intervalMs } = criteria;
+  const { maxLagMs, distance, intervalMs } = criteria;
   const { latencyMs, roundTripMs = Infinity, lagMs } = endpoint.member.load;
   if (distance && latencyMs === 0 && roundTripMs === Infinity) return false;
-  if (score && endpoint.measuredAt === undefined && lagMs === undefined) return false;
+  if (needsVitals(endpoint, criteria) && endpoint.measuredAt === undefined && lagMs === undefined) {
+    return false;
+  }
   return maxLagMs === undefined || isLagChecked(endpoint, maxLagMs, intervalMs, at);
 }
 
@@ -84,9 +90,12 @@ export function isDue(
   sleeps: boolean,
 ): boolean {
   const { member: { load }, measuredAt = -Infinity, shared } = endpoint;
-  const { distance, score, intervalMs } = criteria;
+  const { distance, intervalMs } = criteria;
   if (!isMeasured(endpoint, criteria, now + renewalMs(intervalMs))) return true;
-  if (score && now - Math.max(measuredAt, shared.lagAt) > (intervalMs || DISTANCE_VALID_MS)) {
+  if (
+    needsVitals(endpoint, criteria) &&
+    now - Math.max(measuredAt, shared.lagAt) > (intervalMs || DISTANCE_VALID_MS)
+  ) {
     return true;
   }
   if (sleeps && (load.roundTripMs ?? 0) < WAKING_MS) return false;

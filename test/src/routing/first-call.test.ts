@@ -1,8 +1,10 @@
 /** Balancing over clients that make one call and end. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
-import { STRATEGY_NAMES, strategyFor } from "../../../src/routing/balance/mod.ts";
+import { STRATEGIES, STRATEGY_NAMES } from "../../../src/routing/balance/mod.ts";
+import { lowest } from "../../../src/routing/balance/candidates.ts";
+import type { Balancing } from "../../../src/routing/balance/strategy.ts";
 import { member, seeded } from "../model/member.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { errorOf, stage } from "../../support/stage/mod.ts";
@@ -23,7 +25,8 @@ test.each(STRATEGY_NAMES)("%s shares the first picks of new clients by weight", 
     const picked = Array.from(
       { length: 1_000 },
       () =>
-        strategyFor(name)(weights.map((weight, i) => member(`${i}`, { weight })), draw).endpoint.id,
+        STRATEGIES[name].pick(weights.map((weight, i) => member(`${i}`, { weight })), draw).endpoint
+          .id,
     );
     for (const [i, share] of [0.6, 0.3, 0.1].entries()) {
       expect(picked.filter((id) => id === `${i}`).length / 1_000).toBeCloseTo(
@@ -83,6 +86,21 @@ describe.each(
       expect((await firstReads(s, options)).by).toBe("c");
     },
   );
+
+  test("has the lag measured for a strategy that declares it", async () => {
+    const byLag: Balancing = {
+      pick: (candidates, draw) => lowest(candidates, draw, ({ load }) => load.lagMs ?? Infinity),
+      needs: ["lag"],
+    };
+    // No built-in strategy needs only the lag, so this one borrows a name.
+    const { random } = STRATEGIES;
+    Object.assign(STRATEGIES, { random: byLag });
+    onTestFinished(() => void Object.assign(STRATEGIES, { random }));
+    const s = sharedStage({ background });
+    s.b.lagMs = 5_000;
+    s.c.latencyMs = 3;
+    expect((await firstReads(s, { balance: "random" }, 20)).by).toBe("c");
+  });
 
   test("prefers the better score with healthBased", async () => {
     const s = sharedStage({ background });

@@ -1,10 +1,14 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { STRATEGY_NAMES, strategyFor } from "../../../../src/routing/balance/mod.ts";
-import type { BalanceContext, Strategy } from "../../../../src/routing/balance/strategy.ts";
+import { byWeights, STRATEGIES, STRATEGY_NAMES } from "../../../../src/routing/balance/mod.ts";
+import type {
+  BalanceContext,
+  Measurement,
+  Strategy,
+} from "../../../../src/routing/balance/strategy.ts";
 import { usableWeight } from "../../../../src/routing/balance/weight.ts";
 import { weightedRoundRobin } from "../../../../src/routing/balance/round-robin.ts";
-import type { Member } from "../../../../src/model/topology.ts";
+import type { Load, Member } from "../../../../src/model/topology.ts";
 import { ids, member, seeded } from "../../model/member.ts";
 
 function drawOf(seed = 1): BalanceContext {
@@ -29,48 +33,77 @@ const anyMembers = fc.array(
     peakMs: fc.double({ min: 0, max: 60_000, noNaN: true }),
     peakAt: fc.nat(100_000),
     score: fc.nat(100),
+    lagMs: fc.option(fc.nat(60_000), { nil: undefined }),
+    roundTripMs: fc.oneof(fc.constant(Infinity), fc.nat(200)),
     credit: fc.integer({ min: -20, max: 20 }),
   }),
   { minLength: 1, maxLength: 6 },
 ).map((all) => all.map(({ weight, ...load }, i) => member(`e${i}`, { weight, load })));
 
-describe("strategyFor()", () => {
+/** The fields that a new client has only after a measurement. Calls keep the others up to date. */
+const MEASURED_BY: Partial<Record<keyof Load, Measurement>> = {
+  lagMs: "lag",
+  replay: "lag",
+  stoppedUntil: "lag",
+  score: "score",
+  roundTripMs: "distance",
+};
+
+test.each(STRATEGY_NAMES)("%s declares the measurements that it reads", (name) => {
+  const { pick, needs } = STRATEGIES[name];
+  const read = new Set<Measurement>();
+  const watch: ProxyHandler<Load> = {
+    get(load, field: keyof Load) {
+      const measurement = MEASURED_BY[field];
+      if (measurement !== undefined) read.add(measurement);
+      return load[field];
+    },
+  };
+  for (const members of fc.sample(anyMembers, { numRuns: 200, seed: 1 })) {
+    picks(pick, members.map((one) => ({ ...one, load: new Proxy(one.load, watch) })), 3);
+  }
+  // This strategy reads `roundTripMs` only to see whether the measurement of the score was answered.
+  if (name === "healthBased") read.delete("distance");
+  expect(new Set(needs)).toEqual(read);
+});
+
+describe("every strategy", () => {
   for (const name of STRATEGY_NAMES) {
-    test(`strategyFor("${name}") always picks one of the candidates`, () => {
+    test(`${name} always picks one of the candidates`, () => {
       fc.assert(
         fc.property(anyMembers, fc.nat(), fc.nat(200_000), (members, seed, now) => {
           const draw: BalanceContext = { random: seeded(seed), now, turn: seed };
-          const strategy = strategyFor(name);
+          const strategy = STRATEGIES[name].pick;
           for (let n = 0; n < 5; n++) expect(members).toContain(strategy(members, draw));
         }),
       );
     });
 
-    test(`strategyFor("${name}") picks a candidate at both ends of the random range`, () => {
+    test(`${name} picks a candidate at both ends of the random range`, () => {
       const members = ["a", "b", "c"].map((id) => member(id, { weight: 0.1 }));
       for (const end of [0, 1 - Number.EPSILON / 2]) {
         expect(members).toContain(
-          strategyFor(name)(members, { random: () => end, now: 0, turn: 0 }),
+          STRATEGIES[name].pick(members, { random: () => end, now: 0, turn: 0 }),
         );
       }
     });
 
-    test(`strategyFor("${name}") reaches every candidate when all weights are 0`, () => {
+    test(`${name} reaches every candidate when all weights are 0`, () => {
       const members = ["a", "b", "c"].map((id) => member(id, { weight: 0 }));
-      expect(new Set(picks(strategyFor(name), members, 200)).size).toBe(3);
+      expect(new Set(picks(STRATEGIES[name].pick, members, 200)).size).toBe(3);
     });
 
-    test(`strategyFor("${name}") uses no random number for a single candidate`, () => {
+    test(`${name} uses no random number for a single candidate`, () => {
       const draw: BalanceContext = { random: () => expect.fail("drew"), now: 0, turn: 0 };
       const only = member("a");
-      expect(strategyFor(name)([only], draw)).toBe(only);
+      expect(STRATEGIES[name].pick([only], draw)).toBe(only);
       expect(only.load.credit).toBe(0);
     });
   }
 
-  test("strategyFor() passes custom weights to weightedRoundRobin", () => {
+  test("byWeights() passes custom weights to weightedRoundRobin", () => {
     const members = [member("a"), member("b")];
-    expect(counted(picks(strategyFor("weightedRoundRobin", { a: 3 }), members, 8))).toEqual({
+    expect(counted(picks(byWeights({ a: 3 }).pick, members, 8))).toEqual({
       a: 6,
       b: 2,
     });
@@ -80,7 +113,7 @@ describe("strategyFor()", () => {
 describe("roundRobin()", () => {
   test("roundRobin() takes the candidates in turn, whatever their weights", () => {
     const members = [member("a", { weight: 9 }), member("b"), member("c")];
-    expect(picks(strategyFor("roundRobin"), members, 7).join("")).toBe("abcabca");
+    expect(picks(STRATEGIES.roundRobin.pick, members, 7).join("")).toBe("abcabca");
   });
 
   test("roundRobin() still alternates replicas when writes come between the reads", () => {
@@ -89,9 +122,9 @@ describe("roundRobin()", () => {
     const draw = drawOf();
     const reads: string[] = [];
     for (let n = 0; n < 6; n++) {
-      reads.push(strategyFor("roundRobin")(replicas, draw).endpoint.id);
+      reads.push(STRATEGIES.roundRobin.pick(replicas, draw).endpoint.id);
       draw.turn++;
-      strategyFor("roundRobin")([primary], draw);
+      STRATEGIES.roundRobin.pick([primary], draw);
       draw.turn++;
     }
     expect(reads.join("")).toBe("ababab");
@@ -144,7 +177,7 @@ describe("weightedRoundRobin()", () => {
 });
 
 describe("leastConnections()", () => {
-  const least = strategyFor("leastConnections");
+  const least = STRATEGIES.leastConnections.pick;
 
   test("leastConnections() picks the lowest ratio of in-flight calls to weight", () => {
     const members = [
@@ -171,7 +204,7 @@ describe("leastConnections()", () => {
 describe("random()", () => {
   test("random() follows the weights", () => {
     const members = [member("a"), member("b", { weight: 3 }), member("c", { weight: 0 })];
-    const counts = counted(picks(strategyFor("random"), members, 4_000));
+    const counts = counted(picks(STRATEGIES.random.pick, members, 4_000));
     expect(counts["c"]).toBeUndefined();
     expect(counts["b"]).toBeGreaterThan(2_850);
     expect(counts["b"]).toBeLessThan(3_150);
@@ -185,7 +218,7 @@ describe("healthBased()", () => {
       member("b", { load: { score: 50 } }),
       member("c", { load: { score: 0 } }),
     ];
-    const counts = counted(picks(strategyFor("healthBased"), members, 15_100));
+    const counts = counted(picks(STRATEGIES.healthBased.pick, members, 15_100));
     expect(counts["a"]).toBeGreaterThan(9_700);
     expect(counts["b"]).toBeGreaterThan(4_700);
     expect(counts["c"]).toBeGreaterThan(50);
@@ -197,7 +230,7 @@ describe("responseTime()", () => {
   test("responseTime() picks the fastest endpoint until its in-flight calls make it slower", () => {
     const fast = member("fast", { load: { peakMs: 5 } });
     const slow = member("slow", { load: { peakMs: 12 } });
-    const strategy = strategyFor("responseTime");
+    const strategy = STRATEGIES.responseTime.pick;
     expect(ids([strategy([slow, fast], drawOf())])).toEqual(["fast"]);
     fast.load.inFlight = 2;
     expect(ids([strategy([slow, fast], drawOf())])).toEqual(["slow"]);
@@ -205,7 +238,7 @@ describe("responseTime()", () => {
 });
 
 describe("powerOfTwoChoices()", () => {
-  const p2c = strategyFor("p2c");
+  const p2c = STRATEGIES.p2c.pick;
 
   test("powerOfTwoChoices() never picks the slowest endpoint", () => {
     const members = [4, 9, 2, 7].map((peakMs, i) => member(`e${i}`, { load: { peakMs } }));
