@@ -42,7 +42,7 @@ export function moveCircuit(
   endpoint.circuit = stepCircuit(before, event, now, client.settings.circuit);
   const { phase } = endpoint.circuit;
   if (phase === before.phase) return;
-  if (phase === "open" || phase === "isolated") recordOpenReason(endpoint, because);
+  if (phase === "open" || phase === "isolated") recordOpenReason(endpoint, event, because);
   // The failures that opened the circuit must not open it again.
   if (phase === "closed") clear(endpoint.window);
   client.bus.emit({

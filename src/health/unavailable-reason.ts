@@ -9,6 +9,7 @@
 import { CREDENTIALS_FAILED } from "../model/failure.ts";
 import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
+import type { CircuitEvent } from "./rules/circuit-breaker.ts";
 import type { HealthEndpoint } from "./state.ts";
 import type { LastError } from "../topology/state.ts";
 
@@ -26,11 +27,16 @@ export function recordError(endpoint: HealthEndpoint, error: ReportedError): voi
 /**
  * Records why a circuit opened, if no call reported a failure: for example too many slow answers.
  */
-export function recordOpenReason(endpoint: HealthEndpoint, because: string): void {
-  // An endpoint that an operator isolated has no error.
-  if (because === "by hand" || isLoginError(endpoint.lastError)) return;
-  // The kind of a failure (`disconnected`) says less than its message did.
-  const saysMore = because.includes(" ") && because !== "lines break";
+export function recordOpenReason(
+  endpoint: HealthEndpoint,
+  { type }: CircuitEvent,
+  because: string,
+): void {
+  // An endpoint that an operator isolated in this process has no error.
+  if (type === "isolate" && endpoint.shared.isIsolatedHere) return;
+  if (isLoginError(endpoint.lastError)) return;
+  // After a failed attempt the reason is only the kind of failure, which says less than its message did.
+  const saysMore = type !== "failure" && type !== "broken";
   if (saysMore || endpoint.unavailableReason === undefined) {
     endpoint.unavailableReason = { kind: "unavailable", message: because };
   }
