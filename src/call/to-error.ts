@@ -42,6 +42,17 @@ export const OTHER_REQUEST: string =
   "This session belongs to another request, or to one that is over: its connections cannot be used here. " +
   "Make a session in each request, db.session({ ctx }), and keep none of them in a global; or call the client itself";
 
+/** The last attempt of a call, with the parts from which its error is made. */
+interface LastAttempt extends ClassifiedFailure {
+  /** The failure's message without secrets. */
+  readonly message: string;
+  /** The endpoint and the number of the attempt, as a part of a sentence. */
+  readonly where: string;
+  /** Returns the text, unless the endpoint is another holdfast (`remote`), whose message is already complete. */
+  readonly worded: (text: string) => string;
+  readonly queryError: (facts: ErrorFacts) => QueryError;
+}
+
 /** The error of a call whose last attempt failed. `because`: why there is no further attempt. */
 export function toError(
   endpoint: HealthEndpoint,
@@ -49,60 +60,94 @@ export function toError(
   failed: ClassifiedFailure,
   because: string,
 ): HoldfastError {
-  const { outcome, failure } = failed;
+  const { outcome: { kind, executed, retryAfterMs }, failure } = failed;
   const reported = failed.earlier ?? failure;
   if (reported !== undefined) operation.native?.onFailure?.(reported);
-  const message = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
-  const queryError = (facts: ErrorFacts) =>
-    new QueryError(message, failure?.code, reportOf(failure, operation), facts);
-  const executed = executedAfterAll(operation, outcome.executed);
+  const last = describeAttempt(endpoint, operation, failed);
   const plain: ErrorFacts = {
-    executed,
+    executed: executedAfterAll(operation, executed),
     endpoint: endpoint.id,
     attempts: operation.attempts,
-    kind: outcome.kind,
-    retryAfterMs: outcome.retryAfterMs,
+    kind,
+    retryAfterMs,
     ...saidBy(reported, secretsOf(operation)),
   };
-  const isRefusal = outcome.kind === "statement" || outcome.kind === "cancelled" ||
-    outcome.kind === "readOnly";
-  // The database's own words, for whoever compares them.
-  const cause: unknown = operation.signal?.aborted === true
-    ? operation.signal.reason
-    : plain.sqlState !== undefined && failure?.origin === "server" && !isRefusal
-    ? queryError(plain)
-    : causeOf(failure?.origin === "network" ? failure : failed.earlier, secretsOf(operation));
-  const facts: ErrorFacts = { ...plain, cause };
+  const facts: ErrorFacts = { ...plain, cause: underlyingCause(operation, last, plain) };
   if (failure !== undefined && isOtherRequestIo(failure)) {
     return new UsageError(OTHER_REQUEST, facts);
   }
-  const at = outcome.executed === "no" && outcome.kind !== "readOnly" ? atAddress(endpoint) : "";
-  const where = `on endpoint "${endpoint.id}"${at}${
-    operation.attempts > 1 ? ` (attempt ${operation.attempts})` : ""
-  }`;
-  // The endpoint is another holdfast (`remote`): its message already has all of this.
-  const worded = (text: string): string =>
-    outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`;
-  if (executed === "unknown" && operation.safety === "write" && outcome.kind !== "aborted") {
-    // The database answered this attempt with an error: it becomes the cause, with its constraint and report.
-    const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
-      outcome.executed === "unknown" && operation.pinnedConnection === undefined &&
-      operation.batch === undefined;
-    const answer = isAnswer ? queryError(facts) : undefined;
-    const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
-    return new AmbiguousWriteError(
-      worded(`${message} ${where}, ${more}`),
-      { ...facts, cause: cause === undefined ? answer : cause },
-    );
+  if (facts.executed === "unknown" && operation.safety === "write" && kind !== "aborted") {
+    return ambiguousWriteError(operation, last, facts);
   }
+  // A session that made itself read-only is refused the same way on a primary.
+  const isReadOnlySession = kind === "readOnly" &&
+    (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary");
+  return isReadOnlySession ? last.queryError(facts) : errorOfKind(operation, last, facts, because);
+}
+
+function describeAttempt(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  failed: ClassifiedFailure,
+): LastAttempt {
+  const { outcome, failure } = failed;
+  const message = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
+  const at = outcome.executed === "no" && outcome.kind !== "readOnly" ? atAddress(endpoint) : "";
+  const attempt = operation.attempts > 1 ? ` (attempt ${operation.attempts})` : "";
+  return {
+    ...failed,
+    message,
+    where: `on endpoint "${endpoint.id}"${at}${attempt}`,
+    worded: (text) =>
+      outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`,
+    queryError: (facts) =>
+      new QueryError(message, failure?.code, reportOf(failure, operation), facts),
+  };
+}
+
+/** The signal's reason, or the error of the database or the network in its own words, for callers that compare them. */
+function underlyingCause(
+  operation: Operation,
+  { outcome: { kind }, failure, earlier, queryError }: LastAttempt,
+  facts: ErrorFacts,
+): unknown {
+  if (operation.signal?.aborted === true) return operation.signal.reason;
+  const isRefusal = kind === "statement" || kind === "cancelled" || kind === "readOnly";
+  if (facts.sqlState !== undefined && failure?.origin === "server" && !isRefusal) {
+    return queryError(facts);
+  }
+  return causeOf(failure?.origin === "network" ? failure : earlier, secretsOf(operation));
+}
+
+function ambiguousWriteError(
+  operation: Operation,
+  { outcome, failure, message, where, worded, queryError }: LastAttempt,
+  facts: ErrorFacts,
+): HoldfastError {
+  // The database answered this attempt with an error: it becomes the cause, with its constraint and report.
+  const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
+    outcome.executed === "unknown" && operation.pinnedConnection === undefined &&
+    operation.batch === undefined;
+  const cause = isAnswer && facts.cause === undefined ? queryError(facts) : facts.cause;
+  const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
+  return new AmbiguousWriteError(worded(`${message} ${where}, ${more}`), { ...facts, cause });
+}
+
+function errorOfKind(
+  operation: Operation,
+  last: LastAttempt,
+  facts: ErrorFacts,
+  because: string,
+): HoldfastError {
+  const { outcome, message, where, worded } = last;
   switch (outcome.kind) {
     case "statement":
     case "cancelled":
-      return queryError(facts);
+      return last.queryError(facts);
     case "conflict":
       return new ConflictError(
         worded(`${message}; nothing was committed: run the whole transaction again`),
-        failure?.code,
+        last.failure?.code,
         facts,
       );
     case "unreplicated":
@@ -119,36 +164,15 @@ export function toError(
           : `${message} while the statement ran ${where}`,
         facts,
       );
-    case "exhausted": {
-      const isOurs = failed.earlier === undefined && failure?.code !== REQUEST_LIMIT;
-      const advice = failure !== undefined && poolerRefusal(failure) === "quota"
-        ? ". Hyperdrive's daily quota of queries is used up: wait until it renews, or upgrade the plan"
-        : isOurs
-        ? ". Allow more connections (pool.max), or send less at once"
-        : "";
-      const text = `${message.replace(/\.$/, "")}; the statement did not run${advice}`;
-      return new ExhaustedError(worded(text), facts);
-    }
-    case "timeout": {
-      const usage = failure === undefined ? ` (${message})` : "";
+    case "exhausted":
+      return new ExhaustedError(worded(exhaustedMessage(last)), facts);
+    case "timeout":
       return new DeadlineError(
-        worded(
-          outcome.executed === "no"
-            ? `The deadline of ${
-              Math.round(operation.timeoutMs)
-            } ms passed while the call waited for a connection ${where}${usage}`
-            : `${message} ${where}. ${MORE_TIME}`,
-        ),
+        worded(deadlineMessage(operation, last)),
         operation.timeoutMs,
         facts,
       );
-    }
     case "readOnly":
-      // A session that made itself read-only is refused the same way on a primary.
-      if (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary") {
-        return queryError(facts);
-      }
-      break;
     case "unavailable":
     case "disconnected":
     case "overloaded":
@@ -160,6 +184,25 @@ export function toError(
     () => ` ${where}; no further attempt, because ${because}`,
   );
   return new UnavailableError(worded(text) + passedOver(operation.scope.client), facts);
+}
+
+function exhaustedMessage({ failure, earlier, message }: LastAttempt): string {
+  const text = `${message.replace(/\.$/, "")}; the statement did not run`;
+  if (failure !== undefined && poolerRefusal(failure) === "quota") {
+    return `${text}. Hyperdrive's daily quota of queries is used up: wait until it renews, or upgrade the plan`;
+  }
+  const isOwnPool = earlier === undefined && failure?.code !== REQUEST_LIMIT;
+  return isOwnPool ? `${text}. Allow more connections (pool.max), or send less at once` : text;
+}
+
+function deadlineMessage(
+  operation: Operation,
+  { outcome, failure, message, where }: LastAttempt,
+): string {
+  if (outcome.executed !== "no") return `${message} ${where}. ${MORE_TIME}`;
+  const timeoutMs = Math.round(operation.timeoutMs);
+  const usage = failure === undefined ? ` (${message})` : "";
+  return `The deadline of ${timeoutMs} ms passed while the call waited for a connection ${where}${usage}`;
 }
 
 /** Whether any attempt may have run the statement. Of a transaction without a commit, nothing is kept. */
