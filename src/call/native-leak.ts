@@ -5,7 +5,7 @@
  * @module
  */
 
-import { knownLending } from "../health/detect-pooler.ts";
+import { knownLending, type Lending } from "../health/detect-pooler.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { warn } from "../observability/warnings.ts";
 import { sendText } from "../pool/send.ts";
@@ -30,7 +30,8 @@ export async function refuseNativeLeak(
     await refuseLeak(endpoint, connection, operation);
   }
   if (!connection.inTransaction) pinned.uncommitted = undefined;
-  const { control } = plan, { uncommitted } = pinned, { client } = scope;
+  const { control } = plan;
+  const { uncommitted } = pinned;
   if (!plan.left && !uncommitted) return;
   const staysOpen = control?.movesBoundary ? control.leavesOpen : connection.inTransaction;
   if (!uncommitted && !staysOpen && plan.left?.state !== "lock") {
@@ -47,9 +48,20 @@ export async function refuseNativeLeak(
   }
   if (staysOpen) pinned.uncommitted = after;
   // The test needs further server sessions, and open transactions may hold them all.
-  const lending = client.hasWarnedOfPooler || staysOpen || connection.inTransaction
+  const lending = scope.client.hasWarnedOfPooler || staysOpen || connection.inTransaction
     ? knownLending(endpoint, connection)
     : await lendingFor(endpoint, connection, operation);
+  noteLending(endpoint, operation, lending, staysOpen);
+}
+
+/** Notes that the pool's connections share advisory locks, and warns once of session state behind a pooler. */
+function noteLending(
+  endpoint: HealthEndpoint,
+  { plan, scope }: Operation,
+  lending: Lending | undefined,
+  staysOpen: boolean | undefined,
+): void {
+  const { client } = scope;
   if (lending === "lent" && namesLock(plan.text)) scope.poolOf(endpoint).sharesLocks = true;
   if (lending === "kept" || staysOpen || client.hasWarnedOfPooler) return;
   client.hasWarnedOfPooler = true;
@@ -74,8 +86,10 @@ function follow(
     if (change?.kind === "end") {
       // An error may keep a script from reaching a later ROLLBACK.
       const rollsBack = at === 0 && (hasFailed || verb === "rollback" || verb === "abort");
-      if (rollsBack) left = saved = [];
-      else if (left[0]) return left[0];
+      if (rollsBack) {
+        left = [];
+        saved = [];
+      } else if (left[0]) return left[0];
     }
     if (change?.kind === "savepoint") saved = left.reduce(afterStep, saved);
     if (change?.kind === "rollback to") left = saved.reduce(afterStep, left);

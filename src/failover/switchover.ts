@@ -45,28 +45,22 @@ export async function changePrimary(
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
   const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
     runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
-  const isNewer = (): boolean => (to.member.generation ?? 0) > (from.member.generation ?? 0);
-  // An old primary lacks the writes since the failover: it gets the role back only by name, and if it takes writes.
-  const isWanted = (): boolean =>
-    !isFailback && hasEvidence(to.member) && !isInReadOnlyMode(to.member.said?.report);
-  const mayChoose = (): boolean =>
-    isNewer() || to.member.role === "primary" || client.topology.disputed !== undefined ||
-    isWanted();
-  if (!isReplicated(client, from) || !isReplicated(client, to) || !to.member.endpoint.promotable) {
+  const mayChoose = (): boolean => isNewer(to, from) || mayTakeRoleBack(client, to, isFailback);
+  if (!canRunClusterPlan(client, from, to)) {
     const isChoice = arePrimaries(client, from, to) && mayChoose();
-    return { ...await switchRoles(isChoice && !isNewer()), isChoice };
+    return { ...await switchRoles(isChoice && !isNewer(to, from)), isChoice };
   }
   const sessions = new ServerSessions(client, from, to);
   try {
     await sessions.queryAll();
-    const isPromoted = sessions.of(to.id)?.view?.role === "primary";
-    const lives = sessions.of(from.id)?.view?.role === "primary";
+    const isPromoted = answersAsPrimary(sessions, to);
+    const lives = answersAsPrimary(sessions, from);
     const failure = sessions.of(to.id)?.failure;
     const isUnable = failure !== undefined && failure.origin !== "network";
     const isChoice = (isUnable || (lives && isPromoted)) && await probeBoth(scope, from, to) &&
       mayChoose();
     // The choice needs no rights, only pointing the replicas at a newer timeline does.
-    if (isChoice && (isUnable || !isNewer())) return await switchRoles(true);
+    if (isChoice && (isUnable || !isNewer(to, from))) return await switchRoles(true);
     if (isUnable) {
       throw new FailoverError(
         `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
@@ -89,6 +83,33 @@ export async function changePrimary(
     scope.keep(reconcile(client));
     sessions.close();
   }
+}
+
+function canRunClusterPlan(
+  client: FailoverClient,
+  from: FailoverEndpoint,
+  to: FailoverEndpoint,
+): boolean {
+  return isReplicated(client, from) && isReplicated(client, to) && to.member.endpoint.promotable;
+}
+
+function answersAsPrimary(sessions: ServerSessions, { id }: HealthEndpoint): boolean {
+  return sessions.of(id)?.view?.role === "primary";
+}
+
+function isNewer(one: HealthEndpoint, other: HealthEndpoint): boolean {
+  return (one.member.generation ?? 0) > (other.member.generation ?? 0);
+}
+
+/** Whether a running primary may be chosen although its timeline is not the newer one. */
+function mayTakeRoleBack(
+  { topology }: FailoverClient,
+  { member }: HealthEndpoint,
+  isFailback: boolean | undefined,
+): boolean {
+  if (member.role === "primary" || topology.disputed !== undefined) return true;
+  // An old primary lacks the writes since the failover: it gets the role back only by name, and if it takes writes.
+  return !isFailback && hasEvidence(member) && !isInReadOnlyMode(member.said?.report);
 }
 
 /** Whether both run as primaries. They are asked, because a new isolate does not know that yet. */

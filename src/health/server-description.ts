@@ -82,26 +82,18 @@ export function describeServer(
   const { role, load } = member;
   const { phase } = circuit;
   const answeredAt = Math.max(endpoint.answeredAt, endpoint.shared.probedAt);
-  // Without health checks, only calls can show that a server is back.
-  const state = health.state !== "alive" && isMonitored(client, endpoint, now) && health.state;
   const isUnverified = endpoint.mayBeOutdated === true && member.said === undefined;
-  const hasFailed =
-    (health.state === "suspect" && health.successes === 0 && checksSuspects(client)) ||
-    (suspicion !== undefined && answeredAt <= suspicion.since && now < suspicion.until);
+  const isInDoubt = isUnverified || health.state !== "alive" || suspicion !== undefined;
 
   const reasons: Reason[] = [];
   if (member.draining) reasons.push("draining");
   if (role === "outdated" || role === "foreign") reasons.push(role);
   if (client.runningFailover?.from === endpoint) reasons.push("fenced");
-  if (phase !== "closed" && !admits(circuit, now, client.settings.circuit)) {
-    reasons.push(phase === "isolated" ? phase : "circuit open");
-  }
-  if (state === "down") reasons.push(state);
-  if (isUnverified) reasons.push("unverified");
-  if (hasFailed) reasons.push("suspect");
+  if (phase !== "closed") reasons.push(...circuitReasons(client, endpoint, now));
+  if (isInDoubt) reasons.push(...doubtsAbout(client, endpoint, isUnverified, now));
   if (endpoint.ejectedUntil > 0 && !client.panic) reasons.push("ejected");
   if (load.lagMs && isStillStopped(load, now)) reasons.push("not replicating");
-  if (state === "suspect") reasons.push("recovering");
+  if (health.state === "suspect" && isMonitored(client, endpoint, now)) reasons.push("recovering");
   if (endpoint.ramp !== undefined) reasons.push("slow start");
 
   const sleep = now - answeredAt > AWAKE_MS ? "mayBeAsleep" : "awake";
@@ -110,13 +102,41 @@ export function describeServer(
     rank: reasons[0] === undefined ? RANK.usable : RANK[RANK_OF[reasons[0]]],
     reasons,
     answeredAt,
-    isSuspect: isUnverified || hasFailed,
+    isSuspect: isUnverified || reasons.includes("suspect"),
     phase,
     cooldownMs: phase === "closed" ? 0 : cooldownMs(circuit, now),
     downAt: health.state === "down" ? endpoint.healthSince : Infinity,
     refusesWritesMs: refusesWritesSince === undefined ? undefined : now - refusesWritesSince,
     sleep: endpoint.connector.scalesToZero === true ? sleep : undefined,
   };
+}
+
+function circuitReasons(
+  { settings }: HealthClient,
+  { circuit }: HealthEndpoint,
+  now: number,
+): Reason[] {
+  if (admits(circuit, now, settings.circuit)) return [];
+  return [circuit.phase === "isolated" ? "isolated" : "circuit open"];
+}
+
+/** What health checks and other processes have found against a server, the gravest first. */
+function doubtsAbout(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  isUnverified: boolean,
+  now: number,
+): Reason[] {
+  const { health, suspicion } = endpoint;
+  const hasFailed = health.state === "suspect" && health.successes === 0 && checksSuspects(client);
+  const isSuspected = suspicion !== undefined && now < suspicion.until &&
+    Math.max(endpoint.answeredAt, endpoint.shared.probedAt) <= suspicion.since;
+  const doubts: Reason[] = [];
+  // Without health checks, only calls can show that a server is back.
+  if (health.state === "down" && isMonitored(client, endpoint, now)) doubts.push("down");
+  if (isUnverified) doubts.push("unverified");
+  if (hasFailed || isSuspected) doubts.push("suspect");
+  return doubts;
 }
 
 /** For a caller that has not read the clock. */

@@ -8,7 +8,7 @@
 import { CREDENTIALS_FAILED } from "../../model/failure.ts";
 import { spareAttempts } from "../../health/hosts.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
-import { decide } from "../rules/retry.ts";
+import { decide, type Situation } from "../rules/retry.ts";
 import { delayBefore } from "../rules/retry-delay.ts";
 import { elsewhere } from "../../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
@@ -42,8 +42,6 @@ export function decideRetry(
   failed: ClassifiedFailure,
 ): Promise<void> {
   const { client } = operation.scope;
-  const { random } = client.runtime;
-  const { retry } = client.settings.execution;
   const { outcome } = failed;
   const { now } = operation;
   const giveUp = (because: string): never => {
@@ -51,43 +49,20 @@ export function decideRetry(
     if (first !== undefined) throw toError(first.endpoint, operation, first.failed, because);
     throw failed.failure?.passOn ?? toError(endpoint, operation, failed, because);
   };
-  if (outcome.kind === "readOnly" && failed.failure !== undefined) treatAsWrite(client, operation);
-  // A BEGIN that may have run ended with its connection: it can be repeated.
-  if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
-    recordLostCopy(endpoint, operation, failed);
-  }
-  // An endpoint that fell silent, and answers no probe either, was not brought down by the statement.
-  if (outcome.executed !== "no" && failed.failure !== undefined) operation.lostAttempts++;
-  if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
+  noteFailedAttempt(endpoint, operation, failed);
   // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
     return giveUp("an earlier attempt may have written");
   }
   if (operation.native?.receiver?.step) return giveUp("rows were already delivered");
-  const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
-  const hasOther = elsewhere(client, operation);
-  // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.
-  const connectMs = hasOther || outcome.kind !== "unavailable"
-    ? Infinity
-    : operation.connectBy - now;
-  const decision = decide({
-    isLasting,
-    outcome,
-    attempt: countedAttempts(operation),
-    maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
-    safe: operation.safety,
-    inTransaction: operation.pinnedConnection?.lease !== undefined,
-    remainingMs: Math.min(remainingMs(operation, now), connectMs),
-    elsewhere: hasOther,
-    delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
-    budget: failed.isMove === true || balance(client.budget, now) >= 1,
-  });
+  const situation = situationOf(endpoint, operation, failed);
+  const decision = decide(situation);
   const isElsewhere = decision.action === "retry" && decision.where === "elsewhere";
   const isLast = decision.action === "fail";
   const because = isLast ? decision.because : "no primary was found";
   // To wait for the primary would hold up the calls that have credentials.
   const isOfCaller = outcome.scope === "client" && failed.failure?.code === CREDENTIALS_FAILED;
-  const missing = isElsewhere || isOfCaller || isLasting
+  const missing = isElsewhere || isOfCaller || situation.isLasting
     ? undefined
     : client.hooks.afterFailure(client, operation, {
       ...failed,
@@ -101,7 +76,8 @@ export function decideRetry(
   }
   if (isLast) return giveUp(because);
   if (decision.action === "reroute") {
-    if (++operation.reroutes > MAX_REROUTES) {
+    operation.reroutes++;
+    if (operation.reroutes > MAX_REROUTES) {
       return giveUp("every endpoint that was asked is read-only");
     }
     const cause = () => toError(endpoint, operation, failed, "it is the primary");
@@ -118,6 +94,54 @@ export function decideRetry(
   return pause(operation, decision.delayMs);
 }
 
+/** Updates what the call knows of its statement, and of the endpoints that it has tried. */
+function noteFailedAttempt(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  failed: ClassifiedFailure,
+): void {
+  const { outcome } = failed;
+  if (outcome.kind === "readOnly" && failed.failure !== undefined) {
+    treatAsWrite(operation.scope.client, operation);
+  }
+  // A BEGIN that may have run ended with its connection: it can be repeated.
+  if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
+    recordLostCopy(endpoint, operation, failed);
+  }
+  // An endpoint that fell silent, and answers no probe either, was not brought down by the statement.
+  if (outcome.executed !== "no" && failed.failure !== undefined) operation.lostAttempts++;
+  if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
+}
+
+function situationOf(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  failed: ClassifiedFailure,
+): Situation {
+  const { scope: { client }, now } = operation;
+  const { random } = client.runtime;
+  const { retry } = client.settings.execution;
+  const { outcome } = failed;
+  const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
+  const hasOther = elsewhere(client, operation);
+  // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.
+  const connectMs = hasOther || outcome.kind !== "unavailable"
+    ? Infinity
+    : operation.connectBy - now;
+  return {
+    isLasting,
+    outcome,
+    attempt: countedAttempts(operation),
+    maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
+    safe: operation.safety,
+    inTransaction: operation.pinnedConnection?.lease !== undefined,
+    remainingMs: Math.min(remainingMs(operation, now), connectMs),
+    elsewhere: hasOther,
+    delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
+    budget: failed.isMove === true || balance(client.budget, now) >= 1,
+  };
+}
+
 /**
  * A login that was to tell the endpoint's role has failed, which counts as an attempt. Calls share the next login, so they
  * take nothing from the retry budget, and its event is `probe`, not `retry`. `undefined`: no retry follows.
@@ -130,12 +154,8 @@ export function retryLogin(
   const { retry } = client.settings.execution;
   const kind = endpoint.lastError?.kind;
   if (kind === undefined || kind === "misconfigured") return undefined;
-  const delayMs = delayBefore(
-    retry,
-    ++operation.attempts,
-    operation.delayMs,
-    client.runtime.random,
-  );
+  operation.attempts++;
+  const delayMs = delayBefore(retry, operation.attempts, operation.delayMs, client.runtime.random);
   const mayRetry = operation.attempts < retry.maxAttempts && balance(client.budget, now) >= 1 &&
     delayMs < remainingMs(operation, now);
   if (!mayRetry) return undefined;

@@ -202,7 +202,7 @@ function mayBePrimary({ client }: CallScope, rival: HealthEndpoint): boolean {
 function askWhatIsOpen(
   scope: CallScope,
   primary: HealthEndpoint,
-  { since, silentBy, followers }: ConfirmationRound,
+  round: ConfirmationRound,
   asked: Map<HealthEndpoint, Question>,
 ): boolean {
   const { endpoints, topology, runtime } = scope.client;
@@ -222,33 +222,7 @@ function askWhatIsOpen(
   const rivals = rivalsOf(primary, endpoints.values());
   // An operator's choice holds against a rival of its own timeline, once that is known.
   if (primary.member.appointed === true && isUnasked(primary) && isAsking(primary)) return true;
-  let isOpen = false;
-  // Until the write has a connection, waiting costs nothing, and the delay may be this client's own.
-  const pool = scope.poolOf(primary);
-  const isLoggingIn = now < silentBy && isCold(pool.permits);
-  const { said, load } = primary.member;
-  const isReported = said && !isUnheard(primary) &&
-    primary.roleCheck.checkedAt > since - MIN_INTERVAL_MS;
-  const isFollowed = isReported &&
-    isFollowedBy(Math.max(endpoints.size - 1, followers), said.report);
-  for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
-    const { roleCheck } = rival;
-    const isNeeded = roleCheck.storedTimeline !== undefined ||
-      (!isDown(scope, rival) && (!isFollowed || mayBePrimary(scope, rival)));
-    const until = Math.min(
-      answerBy(roleCheck, since, silentBy),
-      isNeeded ? Infinity : nearbyAnswerBy(roleCheck, since, Math.max(since, said?.at ?? since)),
-    );
-    if (isAsking(rival) && (isLoggingIn || now < until)) isOpen = true;
-    else roleCheck.checkedAt = since;
-  }
-  // No login has brought the primary's report, and a rival takes longer than that would.
-  if (
-    isOpen && !isReported && pool.hasIdle &&
-    now - since >= SILENCE_MS.nearby + Math.min(load.roundTripMs ?? Infinity, load.latencyMs)
-  ) {
-    isAsking(primary);
-  }
+  let isOpen = askRivals(scope, primary, round, { rivals, now, isAsking });
   for (const id of awaitedReports(topology, primary, rivals)) {
     const endpoint = endpoints.get(id);
     if (endpoint !== undefined && isAsking(endpoint)) isOpen = true;
@@ -260,4 +234,51 @@ function askWhatIsOpen(
     isAsking(rival);
   }
   return true;
+}
+
+/** One pass of a round over the endpoints. */
+interface Pass {
+  readonly rivals: readonly HealthEndpoint[];
+  readonly now: number;
+  /** Probes the endpoint unless it was asked twice. Returns whether a probe is under way. */
+  readonly isAsking: (endpoint: HealthEndpoint) => boolean;
+}
+
+/** Probes the rivals whose last answers are too old. Returns whether the write waits for one of them. */
+function askRivals(
+  scope: CallScope,
+  primary: HealthEndpoint,
+  { since, silentBy, followers }: ConfirmationRound,
+  { rivals, now, isAsking }: Pass,
+): boolean {
+  // Until the write has a connection, waiting costs nothing, and the delay may be this client's own.
+  const pool = scope.poolOf(primary);
+  const isLoggingIn = now < silentBy && isCold(pool.permits);
+  const { said: lastReport, load } = primary.member;
+  const isReported = lastReport !== undefined && !isUnheard(primary) &&
+    primary.roleCheck.checkedAt > since - MIN_INTERVAL_MS;
+  const isFollowed = isReported &&
+    isFollowedBy(Math.max(scope.client.endpoints.size - 1, followers), lastReport.report);
+  const awaitedUntil = (rival: HealthEndpoint): number => {
+    const latest = answerBy(rival.roleCheck, since, silentBy);
+    if (isAnswerNeeded(scope, rival, isFollowed)) return latest;
+    const reportedAt = Math.max(since, lastReport?.at ?? since);
+    return Math.min(latest, nearbyAnswerBy(rival.roleCheck, since, reportedAt));
+  };
+  let isOpen = false;
+  for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
+    const until = awaitedUntil(rival);
+    if (isAsking(rival) && (isLoggingIn || now < until)) isOpen = true;
+    else rival.roleCheck.checkedAt = since;
+  }
+  // No login has brought the primary's report, and a rival takes longer than that would.
+  const reportMs = SILENCE_MS.nearby + Math.min(load.roundTripMs ?? Infinity, load.latencyMs);
+  if (isOpen && !isReported && pool.hasIdle && now - since >= reportMs) isAsking(primary);
+  return isOpen;
+}
+
+/** Whether a write waits for the rival even if it is far. `isFollowed`: the primary's replicas stream from it. */
+function isAnswerNeeded(scope: CallScope, rival: HealthEndpoint, isFollowed: boolean): boolean {
+  if (rival.roleCheck.storedTimeline !== undefined) return true;
+  return !isDown(scope, rival) && (!isFollowed || mayBePrimary(scope, rival));
 }

@@ -188,9 +188,7 @@ export function stepCircuit(
     case "broken":
     case "slow":
     case "neutral":
-      if (event.round !== undefined && event.round !== round) return circuit;
-      if (circuit.phase === "closed") return applyToClosed(circuit, event, now, options);
-      return circuit.phase === "halfOpen" ? applyToTrial(circuit, event, now, options) : circuit;
+      return applyResult(circuit, event, now, options);
   }
 }
 
@@ -203,6 +201,17 @@ function openUntil(circuit: Circuit, until: number): Circuit {
 }
 
 type ResultEvent = Extract<CircuitEvent, Result>;
+
+function applyResult(
+  circuit: Circuit,
+  event: ResultEvent,
+  now: number,
+  options: CircuitOptions,
+): Circuit {
+  if (event.round !== undefined && event.round !== circuit.round) return circuit;
+  if (circuit.phase === "closed") return applyToClosed(circuit, event, now, options);
+  return circuit.phase === "halfOpen" ? applyToTrial(circuit, event, now, options) : circuit;
+}
 
 function applyToClosed(
   circuit: ClosedCircuit,
