@@ -59,9 +59,7 @@ function isLeftToStore(client: ClientState, { rule, endpoint }: AlertChange): bo
   return all.some((one) => {
     const isPrimary = countsAsPrimary(client, one);
     const isSubject = one.id === endpoint || (rule === "noPrimary" && isPrimary);
-    const isEffect = hasOutageRules &&
-      (rule === "lowScore" || rule === "fewEndpoints" ||
-        (rule === "replicationStopped" && isPrimary));
+    const isEffect = hasOutageRules && followsFromOutage(rule, isPrimary);
     const [last] = one.shared.changes;
     const isJustBack = last?.change === "back" && last.agoMs < RECOVERY_MS;
     if (isJustBack && (isSubject || (isEffect && hasNoCalls))) return true;
@@ -69,6 +67,12 @@ function isLeftToStore(client: ClientState, { rule, endpoint }: AlertChange): bo
     return (isSubject || isEffect) && since !== undefined &&
       (hasNoCalls || since < (usage?.startedAt ?? since));
   });
+}
+
+/** Whether a default rule may fire only because an endpoint is out. */
+function followsFromOutage(rule: string, isPrimary: boolean): boolean {
+  return rule === "lowScore" || rule === "fewEndpoints" ||
+    (rule === "replicationStopped" && isPrimary);
 }
 
 /** Has this client's alerts claimed in the store, and those that follow from each snapshot. */

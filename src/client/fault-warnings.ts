@@ -7,7 +7,7 @@
 
 import { hasStopped } from "../health/rules/replication-lag.ts";
 import { failureOf, isLoginError, refusalOf } from "../health/unavailable-reason.ts";
-import { isBarred } from "../model/role-event.ts";
+import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
@@ -17,25 +17,25 @@ import { hasOnlyFailed } from "../health/server-status.ts";
 const DOWN = "is down";
 const STOPPED = "has stopped replicating";
 
+type Fault =
+  | typeof DOWN
+  | typeof STOPPED
+  | "refuses logins"
+  | "is a second primary, so writes are refused"
+  | `is ${ObservedRole}, and gets no calls`;
+
 /** Starts to watch the client's events. */
 export function watchFaults(client: ClientState): void {
-  const warned = new WeakMap<EndpointState, string | undefined>();
+  const warned = new WeakMap<EndpointState, Fault | undefined>();
   const { sharedState } = client;
-  const check = client.checkFaults = (answeredBy?: string): void => {
+  const check = (answeredBy?: string): void => {
     // The first snapshot may show that the fault is known.
     if (sharedState?.counts.syncs === 1 && sharedState.syncingSince !== undefined) return;
     for (const endpoint of client.endpoints.values()) {
-      const { id, downSince, suspicion } = endpoint;
-      const [fault, because] = faultOf(client, endpoint) ?? [];
-      const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
-      const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
-      if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) continue;
-      warned.set(endpoint, fault);
-      if (fault === DOWN && !hasAnswered && suspicion !== undefined) continue;
-      if (fault === STOPPED && isStopRecorded(client, id)) continue;
-      warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
+      warnIfChanged(client, endpoint, warned, answeredBy);
     }
   };
+  client.checkFaults = check;
   client.bus.on("*", (event) => {
     if (sharedState?.isApplying === true) return;
     if (event.type === "history") warn(client, event.because);
@@ -46,10 +46,27 @@ export function watchFaults(client: ClientState): void {
   });
 }
 
+/** `warned`: the last known fault of each endpoint. */
+function warnIfChanged(
+  client: ClientState,
+  endpoint: EndpointState,
+  warned: WeakMap<EndpointState, Fault | undefined>,
+  answeredBy: string | undefined,
+): void {
+  const { id, downSince } = endpoint;
+  const [fault, because] = faultOf(client, endpoint) ?? [];
+  const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
+  const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
+  if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) return;
+  warned.set(endpoint, fault);
+  if (isKnownToStore(client, endpoint, fault, hasAnswered)) return;
+  warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
+}
+
 function faultOf(
   { endpoints, topology }: ClientState,
   endpoint: EndpointState,
-): readonly [fault: string, because?: string | undefined] | undefined {
+): readonly [fault: Fault, because?: string | undefined] | undefined {
   const { health, circuit, member, lastError } = endpoint;
   if (isLoginError(lastError)) return ["refuses logins", refusalOf(lastError)];
   const isOpen = circuit.phase === "open" && !circuit.isTold;
@@ -66,8 +83,15 @@ function faultOf(
   return hasStopped(member.load) && hasSource() ? [STOPPED] : undefined;
 }
 
-function isStopRecorded({ sharedState }: ClientState, id: string): boolean {
-  return sharedState !== undefined && entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined;
+function isKnownToStore(
+  { sharedState }: ClientState,
+  { id, suspicion }: EndpointState,
+  fault: Fault | undefined,
+  hasAnswered: boolean,
+): boolean {
+  if (fault === DOWN) return !hasAnswered && suspicion !== undefined;
+  return fault === STOPPED && sharedState !== undefined &&
+    entryOf(sharedState, id)?.lag?.stoppedForMs !== undefined;
 }
 
 function isWell({ health, circuit }: EndpointState): boolean {

@@ -17,6 +17,7 @@ import {
   positionOf,
   PRECISION_MS,
   recordLag,
+  type ReplicationProgress,
   STOPPED_AFTER_MS,
   TRANSIT_MS,
 } from "./rules/replication-lag.ts";
@@ -53,17 +54,8 @@ export function settleLag(
   endpoint.measuredAt = now;
   // It was promoted meanwhile.
   if (role === "primary" && asked !== undefined) return true;
-  const position = reading.report.replayedPosition;
   const wasCurrent = (load.lagMs ?? 0) <= PRECISION_MS;
-  if (lagMs === undefined) load.lagMs = undefined;
-  else {
-    const figure = {
-      lagMs,
-      at: reading.at,
-      ...(lagMs > 0 && position !== undefined && { position }),
-    };
-    recordLag(load, figure, isPrimaryDown(client) ? Infinity : endpoint.applyDelayMs);
-  }
+  recordFigure(client, endpoint, reading, lagMs);
   // The next figure shows whether it has stopped.
   if (wasCurrent && (lagMs ?? 0) > PRECISION_MS && isMonitored(client, endpoint)) {
     probes.requestedAt = Math.min(probes.requestedAt, now + STOPPED_AFTER_MS);
@@ -74,6 +66,20 @@ export function settleLag(
   rescore(endpoint, now);
   emitWarnings(client, endpoint);
   return true;
+}
+
+function recordFigure(
+  client: HealthClient,
+  { member: { load }, applyDelayMs }: HealthEndpoint,
+  { at, report: { replayedPosition: position } }: LagReading,
+  lagMs: number | undefined,
+): void {
+  if (lagMs === undefined) {
+    load.lagMs = undefined;
+    return;
+  }
+  const figure = lagMs > 0 && position !== undefined ? { lagMs, at, position } : { lagMs, at };
+  recordLag(load, figure, isPrimaryDown(client) ? Infinity : applyDelayMs);
 }
 
 /** By the store's record. A replica then has nothing to replay, and has not stopped. */
@@ -98,33 +104,58 @@ function judge(
   reading: LagReading,
   asked: "primary" | "both" | undefined,
 ): number | undefined | "open" {
-  const { at, lagMs, report: { server, receiving } } = reading;
-  const { epoch } = client.topology;
-  let known = endpoint.replication;
-  if (known?.epoch !== epoch || known.server !== server) {
-    known = endpoint.replication = { epoch, server, currentAt: -Infinity };
-  }
+  const { at, lagMs } = reading;
+  const known = progressOf(client, endpoint, reading);
   if (known.lacks !== undefined && !isBehind(reading, known.lacks)) {
     known.currentAt = known.lacks.at;
     known.lacks = undefined;
     if (at - known.currentAt < COMPARISON_MS) return lagMs;
   }
-  const recentMs = Math.min(PRECISION_MS, (client.settings.probe.intervalMs || PRECISION_MS) / 2);
-  if (needsNoComparison(reading, recentMs) || isBarred(endpoint.member.role)) {
+  if (needsNoComparison(reading, recentMs(client)) || isBarred(endpoint.member.role)) {
     known.currentAt = at - (lagMs ?? Infinity);
     return lagMs;
   }
+  return compareWithSources(client, endpoint, reading, asked);
+}
+
+/** What is known of the replica's progress. It begins anew with another primary, or another server at the address. */
+function progressOf(
+  { topology: { epoch } }: HealthClient,
+  endpoint: HealthEndpoint,
+  { report: { server } }: LagReading,
+): ReplicationProgress {
+  if (endpoint.replication?.epoch !== epoch || endpoint.replication.server !== server) {
+    endpoint.replication = { epoch, server, currentAt: -Infinity };
+  }
+  return endpoint.replication;
+}
+
+/** The age up to which a report counts as current. */
+function recentMs({ settings }: HealthClient): number {
+  return Math.min(PRECISION_MS, (settings.probe.intervalMs || PRECISION_MS) / 2);
+}
+
+/** The lag by the positions of the other servers. `open`: one of them, or the replica, has to be asked first. */
+function compareWithSources(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  reading: LagReading,
+  asked: "primary" | "both" | undefined,
+): number | undefined | "open" {
+  const { at, lagMs, report: { receiving } } = reading;
+  const known = progressOf(client, endpoint, reading);
   const sources = sourcesOf(client, endpoint, reading);
   const primary = sources.find((one) => one.report.role === "primary");
   const stoppedAt = primaryStoppedAt(client);
-  const lacks = known.lacks ??= sources.find((one) => isBehind(reading, one));
+  known.lacks ??= sources.find((one) => isBehind(reading, one));
+  const { lacks } = known;
   if (lacks !== undefined) {
     if (at - lacks.at < TRANSIT_MS && receiving !== false && asked !== "both") return "open";
     const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
     return Math.max(0, Math.min(at, stoppedAt) - dataAt);
   }
   known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
-  if (primary !== undefined && at - primary.at < recentMs) {
+  if (primary !== undefined && at - primary.at < recentMs(client)) {
     return positionOf(primary) === positionOf(reading) ? 0 : lagMs;
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";

@@ -62,7 +62,13 @@ export function decide(situation: Situation): Decision {
   if (outcome.executed === "unknown" && situation.safe === "write") return fail("it may have run");
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
-  if (kind === "readOnly") return REROUTE;
+  return kind === "readOnly" ? REROUTE : placeRetry(situation);
+}
+
+/** Where and when a statement is tried that is safe to repeat, if the limits allow another attempt. */
+function placeRetry(situation: Situation): Decision {
+  const { outcome } = situation;
+  const { kind } = outcome;
   if (situation.isLasting === true && (!situation.elsewhere || situation.attempt > 1)) {
     return fail("it would fail again");
   }

@@ -11,6 +11,7 @@ import { hasUnknownHost } from "../../health/hosts.ts";
 import { isRejoining } from "../../health/rejoining.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { Role } from "../../model/endpoint.ts";
+import type { OutcomeKind } from "../../model/outcome.ts";
 import { route } from "../../routing/rules/route.ts";
 import type { NoEndpoint } from "../../routing/select-endpoint.ts";
 import { DISCOVERY, FAILOVER, RECOVERY, REJOIN } from "../rules/wait-policies.ts";
@@ -53,7 +54,7 @@ export function waitWithoutEndpoint(
   operation: FailoverOperation,
   nowhere: NoEndpoint,
 ): Wait | undefined {
-  const { runningFailover, endpoints, waitQueue } = client;
+  const { runningFailover, endpoints } = client;
   const search = maySearch(client, operation) ? FOR_SEARCH : undefined;
   if (nowhere.because === "circuits") {
     // An endpoint that a person isolated comes back only when a person releases it.
@@ -63,14 +64,17 @@ export function waitWithoutEndpoint(
       (needsPrimary(client, operation) ? undefined : waitForRecovery(client, operation, out));
   }
   // Roles that were never asked for are no outage.
-  const isKnown = runningFailover !== undefined || waitQueue.buffer.phase !== "idle" ||
-    isJustLost(client);
-  if (search !== undefined && !isKnown) return search;
+  if (search !== undefined && !isOutageKnown(client)) return search;
   const all = [...endpoints.values()];
   const isForPrimary = operation.bookmark !== undefined || couldServe(all, "primary", operation);
   const rejoining = all.filter((endpoint) => isRejoining(endpoint, operation.now));
   return (isForPrimary ? waitForPrimary(client, operation) : undefined) ?? search ??
     (couldServe(rejoining, "replica", operation) ? FOR_REJOIN : undefined);
+}
+
+function isOutageKnown(client: FailoverClient): boolean {
+  return client.runningFailover !== undefined || client.waitQueue.buffer.phase !== "idle" ||
+    isJustLost(client);
 }
 
 /** An attempt has failed, and no endpoint is left that the call has not tried. `isLast`: no retry would follow. */
@@ -86,18 +90,29 @@ export function waitAfterFailure(
   // A full server is no lost primary: it serves the calls that have a connection.
   const isOfPrimary = kind !== "overloaded" &&
     (operation.work === "write" || isKnownPrimary(endpoint));
-  // A broken connection is mostly the only one, which a retry mends. A failover by this process is quicker than its pause.
-  const isUrgent = isOfPrimary &&
-    (kind === "unavailable" || kind === "readOnly" ||
-      client.waitQueue.buffer.phase === "buffering" ||
-      client.runningFailover !== undefined || client.settings.recovery.failover === "automatic");
   // Calls that wait for a full server share one probe, while each retry would log in.
   const skipsRetries = isLast || kind === "overloaded";
-  if (!skipsRetries && !isUrgent) return undefined;
-  const forPrimary = isOfPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
+  const isForPrimary = isOfPrimary && (skipsRetries || isWaitBetterThanRetry(client, kind));
+  const forPrimary = isForPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
   if (forPrimary === undefined && !skipsRetries) return undefined;
   for (const id of operation.tried) noteFailure(client, client.endpoints.get(id));
-  if (forPrimary !== undefined) return forPrimary;
+  return forPrimary ?? waitWithoutFailover(client, operation, endpoint, isOfPrimary);
+}
+
+/** A broken connection is mostly the only one, which a retry mends. A failover by this process is quicker than its pause. */
+function isWaitBetterThanRetry(client: FailoverClient, kind: OutcomeKind): boolean {
+  return kind === "unavailable" || kind === "readOnly" ||
+    client.waitQueue.buffer.phase === "buffering" ||
+    client.runningFailover !== undefined || client.settings.recovery.failover === "automatic";
+}
+
+/** The call expects no next primary: it waits for the failed endpoint, or for a search among the others. */
+function waitWithoutFailover(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  endpoint: HealthEndpoint,
+  isOfPrimary: boolean,
+): Wait | undefined {
   if (!isOfPrimary || !needsPrimary(client, operation)) {
     return waitForRecovery(client, operation, [endpoint]);
   }

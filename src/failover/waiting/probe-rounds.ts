@@ -156,6 +156,16 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
       subrequests.count++;
       subrequests.inRound++;
     }
+    probeAndAdmit(scope, endpoint, maySpend);
+  }
+
+  /** Probes the endpoint, and admits the calls that it can serve when it answers. */
+  function probeAndAdmit(
+    scope: FailoverScope,
+    endpoint: FailoverEndpoint,
+    maySpend: boolean,
+  ): void {
+    const { client } = scope;
     const onProbed = (found: ProbeResult): void => {
       if (found.report !== undefined) admitNews(client, endpoint);
     };

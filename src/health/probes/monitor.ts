@@ -217,7 +217,7 @@ function standbyLateMs(
 }
 
 function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): ProbeFacts["duty"] {
-  const { health, circuit, connector, wantedAt } = endpoint;
+  const { health, circuit, connector } = endpoint;
   if (client.sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return "requests";
   if (health.state === "suspect" && !checksSuspects(client)) return "requests";
   if (!client.isMonitoring || !probesByClock(client)) {
@@ -226,14 +226,23 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
     return isNew && client.sharedMonitoring === undefined ? "requests" : "doubts";
   }
   const isWell = health.state === "alive" && circuit.phase === "closed";
-  if (connector.scalesToZero !== true) {
-    // Each check of a managed endpoint is a billed request, and shows no more than the next call.
-    const isLeftToCalls = isWell && isManaged(client, endpoint) &&
-      !isBarred(endpoint.member.role) &&
-      !isHealthWatched(client) && now >= client.tickedUntil;
-    return isLeftToCalls ? "doubts" : "all";
-  }
-  // A database that scales to zero is left asleep, unless it is in doubt while calls want it.
+  if (connector.scalesToZero === true) return dutyForSleeper(client, endpoint, isWell, now);
+  return isWell && isLeftToCalls(client, endpoint, now) ? "doubts" : "all";
+}
+
+/** Each check of a managed endpoint is a billed request, and shows no more than the next call. */
+function isLeftToCalls(client: HealthClient, endpoint: HealthEndpoint, now: number): boolean {
+  return isManaged(client, endpoint) && !isBarred(endpoint.member.role) &&
+    !isHealthWatched(client) && now >= client.tickedUntil;
+}
+
+/** A database that scales to zero is left asleep, unless it is in doubt while calls want it. */
+function dutyForSleeper(
+  client: HealthClient,
+  { wantedAt }: HealthEndpoint,
+  isWell: boolean,
+  now: number,
+): ProbeFacts["duty"] {
   const { intervalMs } = client.settings.probe;
   if (!isWell) return now - wantedAt <= intervalMs ? "all" : "requests";
   return now - lastCalledAt(client) <= intervalMs ? "doubts" : "requests";

@@ -13,6 +13,7 @@ import { isOtherRequestIo } from "../../outcomes/other-request-io.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import { redact } from "../../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
+import type { OutcomeKind } from "../../model/outcome.ts";
 import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
@@ -62,7 +63,7 @@ export interface ProbeRun {
  * rejects.
  */
 export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
-  const { scope, endpoint, how, startedAt } = run;
+  const { scope, endpoint, how } = run;
   const { client } = scope;
   const limitMs = checkLimitMs(client, endpoint);
   if (scope.over) return notAsked(endpoint);
@@ -90,7 +91,12 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
     const open = await askInUse(run, bound, failure, kind === "overloaded");
-    if (open !== undefined) return open;
+    return open ?? recordFailedProbe(run, failure, kind);
+  }
+
+  /** Records the failure. An endpoint that has refused the probe with an error of its own is alive. */
+  function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): ProbeResult {
+    const { scope, endpoint, startedAt } = run;
     // A failure does not count if close() caused it, or if the endpoint has answered a call
     // meanwhile.
     const isNews = !scope.over && endpoint.answeredAt <= startedAt;
@@ -123,11 +129,13 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
   const { role, said } = endpoint.member;
   const report = said?.report ?? (role === "primary" || role === "replica" ? { role } : undefined);
   if (report !== undefined) endpoint.lastError = undefined;
-  else {recordError(endpoint, {
+  else {
+    recordError(endpoint, {
       kind: "misconfigured",
       message: redact(failure),
       fields: { networkCode: CREDENTIALS_FAILED },
-    });}
+    });
+  }
   return { alive: true, report };
 }
 

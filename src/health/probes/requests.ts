@@ -111,7 +111,11 @@ export function handleHandshake(
   if (!wasConfirmedSince(endpoint, askedAt)) {
     updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
   }
-  if (toldRole === endpoint.member.role) return;
+  if (toldRole !== endpoint.member.role) verifyToldRole(scope, endpoint);
+}
+
+/** Has an endpoint probed whose handshake has reported another role than the known one. */
+function verifyToldRole(scope: HealthScope, endpoint: HealthEndpoint): void {
   // The first check of a lone endpoint follows on this connection (`monitor.ts`).
   const { endpoints, runtime, sharedMonitoring } = scope.client;
   const isLone = endpoints.size === 1 && runtime.background && sharedMonitoring === undefined;
