@@ -56,7 +56,8 @@ export class AttemptTimer implements Entry, WatchedWork {
 
   constructor(attempt: RunningAttempt) {
     const { operation } = attempt;
-    const client = this.#client = operation.scope.client;
+    const { client } = operation.scope;
+    this.#client = client;
     this.#attempt = attempt;
     this.runAt = client.deadlineTimers.awake(operation.now) - (operation.batch?.aheadMs ?? 0);
     this.#connectBy = operation.now + operation.connectTimeoutMs;
@@ -185,7 +186,7 @@ export class AttemptTimer implements Entry, WatchedWork {
   /** The time in which a stream or a COPY waits for the application is not the endpoint's. */
   #followProgress(now: number): void {
     const { transfer, startedAt, timeoutMs } = this.#attempt.operation;
-    const progress = transfer && "progress" in transfer && transfer.progress;
+    const progress = transfer && "progress" in transfer ? transfer.progress : undefined;
     if (!progress) return;
     const since = Math.max(startedAt, progress.waitsSince ?? now);
     this.#attempt.operation.deadlineAt = since + timeoutMs;

@@ -180,7 +180,8 @@ export class Attempt<R> implements Waiter {
 
   protected fail(reason: AttemptError): void {
     if (this.isSettled) return;
-    const now = this.operation.now = this.pool.clock.now();
+    const now = this.pool.clock.now();
+    this.operation.now = now;
     this.settle();
     const ranMs = this.timer.ranMs(now);
     if ("origin" in reason) noteBreak(this, reason, ranMs);

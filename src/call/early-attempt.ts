@@ -39,7 +39,9 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
     if (this.#early ?? this.#position) return undefined;
     const { endpoint, operation: { bookmark } } = this;
     if (bookmark && connection.place && !isWriter(endpoint.member) && !hasNoPosition(endpoint)) {
-      return (this.#position = [connection, connection.place()])[1];
+      const position = connection.place();
+      this.#position = [connection, position];
+      return position;
     }
     this.#early = sendEarlyRead<R>(this.endpoint, connection, this.operation);
     if (this.#early !== undefined) this.timer.begins();

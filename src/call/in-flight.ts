@@ -32,5 +32,6 @@ export function beginCall(client: CallClient, until: number): RunningCall | unde
 export function endCall(client: CallClient, presence: RunningCall | undefined): void {
   if (presence?.counts === false) return;
   if (presence !== undefined) client.requestWatchdog?.remove(presence);
-  if (--client.running === 0) client.onIdle?.();
+  client.running--;
+  if (client.running === 0) client.onIdle?.();
 }

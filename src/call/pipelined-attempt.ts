@@ -86,11 +86,12 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   stalled(): void {
     if (this.#copy !== undefined) return;
-    const copy: SecondCopy = this.#copy = {
+    const copy: SecondCopy = {
       waitsSince: this.waitsSince,
       granted: (lease) => this.#runCopy(copy, lease),
       refused: () => {},
     };
+    this.#copy = copy;
     this.pool.requeue(copy);
   }
 
@@ -109,7 +110,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     const operation = {
       ...first,
       isSecondCopy: true,
-      native: native && { protocol: native.protocol },
+      native: native ? { protocol: native.protocol } : undefined,
     };
     runStatement<R>(endpoint, lease, operation, { begins: () => {} }).then((answer) => {
       release();
@@ -144,7 +145,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     if (lost !== undefined) this.recordLost(lost.message, lost);
     if (this.#copy !== undefined) this.#cancelCopy(this.#copy);
     this.lane = "alone";
-    this.lease = this.#pipeline = undefined;
+    this.#pipeline = undefined;
+    this.lease = undefined;
     this.timer.waitsFrom(deadlineTimers.awake(now));
     deadlineTimers.remove(this.timer);
     this.timer.set(now);

@@ -221,7 +221,8 @@ class CallOperation implements Operation {
       : pinned.lease === undefined && pinned.writes !== true;
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;
-    this.startedAt = this.now = client.runtime.clock.now();
+    this.now = client.runtime.clock.now();
+    this.startedAt = this.now;
     this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
     this.connectTimeoutMs = call.native?.connectTimeoutMs || Infinity;

@@ -108,7 +108,7 @@ export function detailsOf(
 ): readonly string[] {
   if (endpoint !== undefined) {
     const one = endpoints.get(endpoint);
-    const because = one && (refusalOf(refusedLogin(one)) ?? failureOf(one));
+    const because = one ? refusalOf(refusedLogin(one)) ?? failureOf(one) : undefined;
     return [`Endpoint "${endpoint}" is down: ${because ?? "it does not answer"}`];
   }
   if (phase !== "firing") return [];

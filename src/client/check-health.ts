@@ -148,7 +148,7 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
     client.sharedMonitoring?.isMonitoredElsewhere(endpoint);
   if (member.draining || isLeftToOthers) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.
-  return 1.2 * client.settings.probe.intervalMs || Infinity;
+  return 1.2 * (client.settings.probe.intervalMs || Infinity);
 }
 
 function mayBePrimary({ member: { role } }: EndpointState): boolean {

@@ -47,7 +47,7 @@ export class KnownRequests implements ScopeList {
 
   /** The scope of the running request, if it has one. */
   find(context?: object): RequestScope | undefined {
-    const known = context && this.#byContext.get(context);
+    const known = context ? this.#byContext.get(context) : undefined;
     if (known?.isCurrent === true) return known;
     this.#expire();
     // A scope that has another context is of another request.

@@ -118,7 +118,9 @@ class SessionRequests extends AnyRequest {
     const last = this.#last;
     if (last === undefined || !this.isBound) {
       const isKnown = last?.isCurrent === true && this.client.runtime.here !== undefined;
-      return isKnown ? last : this.#last = super.current();
+      if (isKnown) return last;
+      this.#last = super.current();
+      return this.#last;
     }
     if (!last.isHere()) throw new UsageError(OTHER_REQUEST);
     return last;

@@ -53,7 +53,7 @@ export class RequestScope implements IoScope {
     this.client = client;
     this.waitUntil = waitUntil;
     this.#list = list;
-    this.heartbeat = list && new Heartbeat(client.runtime.clock, () => list.beat(this));
+    this.heartbeat = list ? new Heartbeat(client.runtime.clock, () => list.beat(this)) : undefined;
     this.isHere = requestCheck(client.runtime);
   }
 
@@ -103,7 +103,9 @@ export class RequestScope implements IoScope {
 
   /** The last session that leaves closes it. */
   async leave(session: object): Promise<void> {
-    if (this.#sessions.delete(session) && --this.#sessionCount === 0) await this.close();
+    if (!this.#sessions.delete(session)) return;
+    this.#sessionCount--;
+    if (this.#sessionCount === 0) await this.close();
   }
 
   closeIdle(): void {

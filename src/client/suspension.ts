@@ -39,7 +39,8 @@ interface Holder {
 
 /** The client's suspension, from now on. `undefined`: no timer runs between requests anyway, as in a Durable Object. */
 export function suspensionOf(client: ClientState): Suspension | undefined {
-  return client.runtime.background ? client.suspension ??= new IdleSuspension(client) : undefined;
+  if (!client.runtime.background) return undefined;
+  return client.suspension ??= new IdleSuspension(client);
 }
 
 class IdleSuspension implements Suspension {
@@ -77,7 +78,8 @@ class IdleSuspension implements Suspension {
   noteCall(waitUntil?: WaitUntil): void {
     const client = this.#client;
     if (client.closed) return;
-    const now = this.#usedAt = client.runtime.clock.now();
+    const now = client.runtime.clock.now();
+    this.#usedAt = now;
     const wasPaused = this.isPaused;
     this.#pausedAt = undefined;
     const isNew = this.#takeOver(waitUntil, now);

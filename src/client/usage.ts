@@ -75,7 +75,10 @@ function unusedSince(client: ClientState, usage: Usage): number | undefined {
   const hasSuccessor = isReplaced(client, usage);
   const since = usedAt + (hasSuccessor ? REPLACED_MS : UNUSED_MS);
   if (since > clock.now()) return undefined;
-  if (hasSuccessor) return usage.replacedAt = since;
+  if (hasSuccessor) {
+    usage.replacedAt = since;
+    return since;
+  }
   return hasListeners(client) ? undefined : since;
 }
 

@@ -53,9 +53,9 @@ export async function chooseCandidate(
     // The old primary is probed as well: it may have come back within the second between two rounds.
     const [now, old] = await Promise.all([
       probeReplicas(client),
-      round > 0 && requestCheck(client.scope, from),
+      round > 0 ? requestCheck(client.scope, from) : undefined,
     ]);
-    if ((old !== false && old.alive) || !isWanted()) return undefined;
+    if (old?.alive === true || !isWanted()) return undefined;
     const positions: Positions = { now, first, round };
     const moving = findMoving(positions);
     if (moving !== undefined) return { to: moving, because: stillReceives(moving.id) };
@@ -67,11 +67,11 @@ export async function chooseCandidate(
     vague = findWithoutPosition(living, positions);
     if (vague === undefined) return { to: mostAdvanced(living, positions) };
   }
-  return vague &&
-    {
-      to: vague,
-      because: `endpoint "${vague.id}" lives, but did not report its replication position`,
-    };
+  if (vague === undefined) return undefined;
+  return {
+    to: vague,
+    because: `endpoint "${vague.id}" lives, but did not report its replication position`,
+  };
 }
 
 /** Probes all replicas, including those that may not be promoted: they too show whether the primary still writes. */

@@ -85,7 +85,7 @@ export function clusterPlan(
       if (client.over || client.closed) throw failed("The client is closed");
       if (clock.now() >= deadlineAt) throw failed(`The failover timed out: ${last}`);
       // The caller has queried all servers for the first round. That round can only take locks, and then all are queried again.
-      await Promise.all([rounds > 0 && sessions.queryAll(), lease.renew()]);
+      await Promise.all([rounds > 0 ? sessions.queryAll() : undefined, lease.renew()]);
       const state = presentState();
       const step = decide(state);
       primary ??= adopt(state, step, admitCalls);
@@ -147,7 +147,8 @@ export function clusterPlan(
       // A broken connection is no refusal: the next round shows which servers are left. An error that is no `Failure`
       // comes from the promote hook.
       const isRefusal = !(thrown instanceof Failure) || thrown.connection === "usable";
-      if (isRefusal && ++refusals >= MAX_REFUSALS) throw failed(messageOf(thrown));
+      if (isRefusal) refusals++;
+      if (isRefusal && refusals >= MAX_REFUSALS) throw failed(messageOf(thrown));
       await wait(client, undefined, POLL_MS);
     }
   }
@@ -159,7 +160,7 @@ export function clusterPlan(
     admitCalls: () => void,
   ): NewPrimary | undefined {
     const server = newPrimaryIn(state);
-    const endpoint = server && client.endpoints.get(server.id);
+    const endpoint = server ? client.endpoints.get(server.id) : undefined;
     if (server === undefined || endpoint === undefined) return undefined;
     const { id, view: { system, timeline: generation } } = server;
     if (failoverMemory.confirmedPrimary !== id) failoverMemory.confirmedPrimary = undefined;

@@ -75,9 +75,10 @@ function investigate(client: FailoverClient, endpoint: HealthEndpoint): void {
       failoverMemory.postponed = 0;
       failoverMemory.lastReportedReason = undefined;
     }
+    if (because !== undefined) failoverMemory.postponed++;
     const pauseMs = because === undefined
       ? PAUSES.firstMs
-      : backoffMs(++failoverMemory.postponed, client.runtime.random(), PAUSES);
+      : backoffMs(failoverMemory.postponed, client.runtime.random(), PAUSES);
     failoverMemory.nextInvestigationAt = client.runtime.clock.now() + pauseMs;
     reportOnce(client, endpoint.id, because);
   });

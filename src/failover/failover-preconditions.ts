@@ -29,7 +29,8 @@ export function whyNotReplaced(
   // Which of an endpoint's hosts is promoted is the platform's decision.
   if (hasLivingHost(client, endpoint)) return `Endpoint "${endpoint.id}" answers again`;
   const rival = otherPrimaries(client, endpoint)[0];
-  return rival && `Endpoint "${rival.id}", which is a primary too, is not down`;
+  if (rival === undefined) return undefined;
+  return `Endpoint "${rival.id}", which is a primary too, is not down`;
 }
 
 /** Why a primary whose replicas cannot be repointed is never replaced; `undefined`: it may be. */

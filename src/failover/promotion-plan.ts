@@ -121,7 +121,9 @@ export function promotionPlan(
   /** Probes the old primary a last time: it may be back, and a promotion cannot be undone. */
   async function probeOldPrimary(): Promise<void> {
     let answers = false;
-    const looked = requestCheck(scope, from).then(({ alive }) => void (answers = alive));
+    const looked = requestCheck(scope, from).then(({ alive }) => {
+      answers = alive;
+    });
     await wait(client, undefined, QUIET_MS, looked);
     if (answers) refuseIf(`Endpoint "${from.id}" answers again`);
   }

@@ -64,7 +64,8 @@ function isSettled({ failoverMemory: { lastPrimary } }: FailoverClient, id: stri
 /** Asks for an early health check, and with it the next reconciliation: until then commits are not protected. */
 function retrySoon(client: FailoverClient, { id, probes }: HealthEndpoint): void {
   const { failoverMemory, runtime: { clock, random } } = client;
-  const failures = ++failoverMemory.failedAttempts;
+  failoverMemory.failedAttempts++;
+  const failures = failoverMemory.failedAttempts;
   const pauses = { firstMs: SETTLED_MS, maxMs: PROBE_NUMBERS.intervalMs };
   const dueAt = clock.now() + backoffMs(failures, random(), pauses);
   probes.requestedAt = Math.min(probes.requestedAt, dueAt);

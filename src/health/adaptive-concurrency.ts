@@ -125,7 +125,8 @@ function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number
     wanted: Math.max(peakInUse, wantedNow(permits)),
   }, missed);
   own.windowAt = now;
-  own.calls = own.usualCalls = 0;
+  own.calls = 0;
+  own.usualCalls = 0;
   permits.peakInUse = permits.inUse;
   rescore(endpoint, now);
   own.onWindow?.(now);

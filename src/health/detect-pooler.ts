@@ -82,8 +82,9 @@ export async function lendingOf(
   try {
     // The test needs a login within a probe's timeout, which is little for a WebSocket to a compute that has just woken up.
     const patient = { ...bound, limitMs: settings.pool.connectTimeoutMs };
-    const isOwn = connection.hasOwnSession &&
-      await inTime(connection, connection.hasOwnSession(), patient);
+    const isOwn = connection.hasOwnSession
+      ? await inTime(connection, connection.hasOwnSession(), patient)
+      : undefined;
     if (isOwn === false) found = "lent";
     const own = askOver(connection, bound);
     for (let round = 0; isOwn !== true && round < ROUNDS && found === "kept"; round++) {

@@ -48,7 +48,8 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
     const { waiting, allowed } = pool.permits;
     if (waiting === 0 || pool.size < Math.max(2, allowed) || now < tryAt) return;
     const backoff = { firstMs: TRY_MS, maxMs: MOST_TRY_MS, jitterRatio: 0.1 };
-    tryAt = now + backoffMs(++tries, pool.offset, backoff);
+    tries++;
+    tryAt = now + backoffMs(tries, pool.offset, backoff);
     // With all connections in use, a probe opens one of its own.
     client.scope.keep(requestCheck(client.scope, endpoint));
   };

@@ -258,11 +258,11 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
 /** Those of the checked options that are for the driver. A copy, because the caller may change its object. */
 export function driverOptions(given: QueryOptions): DriverOptions | undefined {
   const { raw, rowMode, mayDecode, limit, prepare } = given;
-  let options: { -readonly [Key in keyof DriverOptions]: DriverOptions[Key] } | undefined;
+  let options: DriverOptions | undefined;
   if (raw === true) options = { raw, mayDecode };
-  if (rowMode !== undefined) (options ??= {}).rowMode = rowMode;
-  if (limit !== undefined) (options ??= {}).limit = limit;
-  if (prepare === false) (options ??= {}).mayStay = false;
+  if (rowMode !== undefined) options = { ...options, rowMode };
+  if (limit !== undefined) options = { ...options, limit };
+  if (prepare === false) options = { ...options, mayStay: false };
   return options;
 }
 

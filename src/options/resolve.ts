@@ -94,7 +94,9 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     probe: { ...group("probe"), isIntervalGiven: probe?.intervalMs !== undefined },
     recovery,
     buffer: readBuffer(inspector, given["buffer"], { circuit, execution, recovery }),
-    tokens: (has.exactlyOnce && read(given["tokens"], has.exactlyOnce.readOptions)) ?? NO_TOKENS,
+    tokens: has.exactlyOnce
+      ? read(given["tokens"], has.exactlyOnce.readOptions) ?? NO_TOKENS
+      : NO_TOKENS,
     outlier,
     rampMs,
     sharing: has.sharing?.readOptions(inspector, given, { circuit, outlier, rampMs }) ?? NO_STORE,
@@ -102,8 +104,9 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     ...read(given["classify"], readClassify) ?? { writingFunctions: [], readingFunctions: [] },
     session: read(given["session"], readYourWrites) ?? { ...group("session"), bookmarkSecrets: [] },
     requiresTenant: given["requireTenant"] !== undefined,
-    tenantRefusal: has.sessionSettings &&
-      (read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal),
+    tenantRefusal: has.sessionSettings
+      ? read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal
+      : undefined,
     closeTimeoutMs,
     observer,
     warnings: given.warnings,

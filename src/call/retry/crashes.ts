@@ -48,7 +48,8 @@ export function noteBreak(
   const { kind, executed, relayed } = classifyFailure(failure, dialect);
   const isLost = (kind === "disconnected" || kind === "unavailable") && executed !== "no";
   if (!isLost || relayed || lease === undefined || !isAbrupt(failure, lease)) return;
-  const breaks = operation.breaks ??= [];
+  operation.breaks ??= [];
+  const { breaks } = operation;
   // A proxy accepts connections without a server behind it.
   const isDirect = transport === "socket" && !lease.isViaPooler;
   const upAt = isDirect ? lease.boundAt : answeredAt(endpoint);

@@ -52,7 +52,8 @@ function askRoles(
 ): MissingFacts | undefined {
   const { scope, now, deadlineAt } = operation;
   const [first] = endpoints;
-  return first && {
+  if (first === undefined) return undefined;
+  return {
     lacks: "role",
     limitMs: deadlineAt - now,
     request: () => Promise.all(endpoints.map((one) => requestCheck(scope, one))),

@@ -57,9 +57,12 @@ export function missingConfirmation(
       (writes(operation) && !checkAndRenew(scope, endpoint, now)));
   // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
   if (mustWait && pinnedConnection?.onLogin !== undefined) return undefined;
-  if (mustWait) return confirmation.round && join(confirmation.round, endpoint, operation);
-  const refusal = topology.disputed && refusalOf(operation);
-  return refusal && failUnsent(endpoint, operation, refusal);
+  if (mustWait) {
+    return confirmation.round ? join(confirmation.round, endpoint, operation) : undefined;
+  }
+  const refusal = topology.disputed ? refusalOf(operation) : undefined;
+  if (refusal !== undefined) failUnsent(endpoint, operation, refusal);
+  return undefined;
 }
 
 function writes({ work, safety, pinnedConnection }: Operation): boolean {
@@ -172,7 +175,10 @@ async function runRound(
   }
   if (confirmation.round !== round) return;
   const isConfirmed = goesOn() && round.waiting.size > 0;
-  if (round.waiting.size === 0) return void (confirmation.round = undefined);
+  if (round.waiting.size === 0) {
+    confirmation.round = undefined;
+    return;
+  }
   const { topology } = client;
   const wake = (): void => round.waiting.forEach((end) => end());
   // This runs right before the first call that is woken. One that comes sooner still queues behind them.

@@ -40,7 +40,7 @@ export function selectServer(
   if ("because" in chosen) return withoutEndpoint(client, operation, chosen);
 
   missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation) ??
-    (operation.bookmark?.check && hooks.checkBookmark?.(chosen, operation));
+    (operation.bookmark?.check ? hooks.checkBookmark?.(chosen, operation) : undefined);
   // A call that waits gives its half-open trial back.
   if (missing !== undefined) reportOvertaken(client, chosen, operation.circuitRound);
   return missing ?? chosen;

@@ -65,7 +65,9 @@ export class HedgedRead<R> implements OverdueListener {
     this.#resolve = resolve;
     this.#reject = reject;
     const { endpoint, operation, timer, operation: { scope: { client } } } = this.#first;
-    this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
+    this.#delayMs = operation.hedge
+      ? client.hooks.hedging?.delayMs(endpoint, operation)
+      : undefined;
     timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
     this.#first.start(resolve, reject);
   }
@@ -74,9 +76,12 @@ export class HedgedRead<R> implements OverdueListener {
   overdue(now: number, dueAt: number, current: Attempt<R>): number {
     const operation = this.#operation;
     const { client } = operation.scope;
-    const running = this.#running ??= new Map([[current, current.timer.watcher]]);
+    this.#running ??= new Map([[current, current.timer.watcher]]);
+    const running = this.#running;
     const tried = [...operation.tried, ...[...running.keys()].map(({ endpoint }) => endpoint.id)];
-    const crashes = suspectedCrashes(operation.breaks ??= []);
+    // The copies of the call share this list.
+    operation.breaks ??= [];
+    const crashes = suspectedCrashes(operation.breaks);
     const view: Operation = { ...operation, now, tried };
     const mayCopy = !this.#isWrite && mayRunTwice(operation) && crashes < MAX_CRASHES;
     const decision = decideHedge({
@@ -120,13 +125,15 @@ export class HedgedRead<R> implements OverdueListener {
     const endpoint = quietly(() => selectHedgeEndpoint(client, view, isSilent));
     if (endpoint === undefined) return false;
     withdraw(client.budget, view.now);
-    view.attempts = ++this.#operation.attempts;
+    this.#operation.attempts++;
+    view.attempts = this.#operation.attempts;
     view.isSecondCopy ||= view.pinnedConnection === undefined;
     view.isPositionChecked = false;
     const hedge = createAttempt<R>(endpoint, view);
     hedge.timer.notify(this, view.now + LOOK_MS);
     this.#running?.set(hedge, hedge.timer.watcher);
-    (this.#hedges ??= new Map()).set(hedge, afterMs);
+    this.#hedges ??= new Map();
+    this.#hedges.set(hedge, afterMs);
     // The first attempt no longer decides alone.
     this.#first.resolve = (answer) => this.#answered(answer, this.#first);
     this.#first.reject = (reason) => this.#failed(reason, this.#first);

@@ -110,8 +110,11 @@ function askEndpoint(
   const askedAt = scope.runtime.clock.now();
   const isCounted = last !== undefined && askedAt - last.opened.since < OPENED_SPAN_MS;
   const opened = isCounted ? last.opened : { since: askedAt, count: 0 };
-  const mayOpen = (): boolean =>
-    askedAt - endpoint.answeredAt >= QUIET_MS || opened.count++ < MOST_OPENED;
+  const mayOpen = (): boolean => {
+    if (askedAt - endpoint.answeredAt >= QUIET_MS) return true;
+    opened.count++;
+    return opened.count <= MOST_OPENED;
+  };
   const about = new Set<Backend>();
   for (const { state, connection: { backend } } of scope.poolOf(endpoint).leases) {
     if (state === "inUse" && backend !== undefined) about.add(backend);

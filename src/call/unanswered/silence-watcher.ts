@@ -184,8 +184,9 @@ export class SilenceWatcher {
       reportProbeSuccess(client, endpoint, circuitRound);
     }
     const received = lease.connection.backend?.received;
+    this.#received ??= received;
     // A result that has begun to arrive would take as long on another connection.
-    if (received !== (this.#received ??= received)) return;
+    if (received !== this.#received) return;
     this.#isCheckingConnection = true;
     const isLost = await findLost(attempt, lease);
     this.#isCheckingConnection = false;
@@ -206,7 +207,10 @@ export class SilenceWatcher {
     const isSuperseded = lease !== undefined && endpoint.replacement !== undefined &&
       inDoubtFrom(endpoint.replacement, lease.connection.backend?.server, lease.boundAt) < Infinity;
     if (answeredAt(endpoint) > silence.at) {
-      silence.backAt ??= this.#checkAt = now;
+      if (silence.backAt === undefined) {
+        silence.backAt = now;
+        this.#checkAt = now;
+      }
       // A statement that is sent later has nothing to do with this silence.
       if (lease === undefined || lease.idleSince > silence.at) this.#silence = undefined;
       else if (now - silence.backAt >= timeoutMs) {

@@ -138,8 +138,9 @@ export function waitForPrimary(
   const policy = isOnTrial || beginPrimarySearch(client, missed)
     ? primaryPolicy(client)
     : undefined;
+  if (policy === undefined) return undefined;
   const isBuffered = client.waitQueue.buffer.phase !== "idle";
-  return policy && { policy, needsPrimary: isBuffered && needsPrimary(client, operation) };
+  return { policy, needsPrimary: isBuffered && needsPrimary(client, operation) };
 }
 
 function waitForRecovery(

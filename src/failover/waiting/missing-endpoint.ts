@@ -98,7 +98,7 @@ function waitInQueue(
     return {
       lacks: "endpoint",
       limitMs: Math.min(pauseMs, limitMs),
-      request: search && (() => search),
+      request: search ? () => search : undefined,
       review(end) {
         if (end === "aborted" || end === "closed") return review(end);
         requestWatchdog.sweep(operation.now);
@@ -131,7 +131,7 @@ function leave(
   });
   if (policy.awaits === "endpoint") return undefined;
   const unheard = unheardEndpoint(client);
-  const retry = unheard && retryLogin(unheard, operation);
+  const retry = unheard ? retryLogin(unheard, operation) : undefined;
   operation.searched = retry === undefined;
   operation.laggingReplicas = [];
   return retry;

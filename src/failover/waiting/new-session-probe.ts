@@ -27,7 +27,8 @@ export function noteWriteRefusal(
     return known;
   }
   const met = { since: now, metAt: now, askedAt: -Infinity, takesWrites: false, isOpen: false };
-  return endpoint.refusals = met;
+  endpoint.refusals = met;
+  return met;
 }
 
 /** As `requestCheck`, but on a new session first, if there is a reason and the last one is long enough ago. Never rejects. */

@@ -83,7 +83,8 @@ export function isBackSoon(client: FailoverClient, endpoint: HealthEndpoint): bo
 /** The outage of an endpoint that is needed now. It is a new one if a call was answered since, or none came for two windows. */
 export function outageOf(client: FailoverClient, endpoint: HealthEndpoint): Outage {
   const now = client.runtime.clock.now();
-  const outage = endpoint.outage ??= { since: now, neededAt: -Infinity, failedAt: -Infinity };
+  endpoint.outage ??= { since: now, neededAt: -Infinity, failedAt: -Infinity };
+  const { outage } = endpoint;
   if (
     endpoint.answeredAt > outage.since ||
     now >= endsAt({ since: outage.neededAt }, client.waitQueue.limits)

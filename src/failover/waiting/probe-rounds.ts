@@ -65,8 +65,8 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
   }
   const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;
   const { subrequests, searcher = call } = waitQueue;
-  const before = call.operation.subrequestsBefore ??= subrequests.count;
-  const maySpend = now >= spendingDueAt(subrequests, before, call.until);
+  call.operation.subrequestsBefore ??= subrequests.count;
+  const maySpend = now >= spendingDueAt(subrequests, call.operation.subrequestsBefore, call.until);
   if (maySpend) {
     subrequests.roundAt = now;
     subrequests.inRound = 0;
@@ -151,7 +151,8 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
   for (const endpoint of endpointsToProbe(scope, now)) {
     const isFree = endpoint.connector.transport !== "http" && scope.poolOf(endpoint).hasIdle;
     if (!(isFree || maySpend) || !takesProbe(scope, endpoint, now)) continue;
-    const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint || endpoint.refusals;
+    const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint ||
+      endpoint.refusals !== undefined;
     if (maySpend && mayLogIn && !scope.pending.probes.has(endpoint)) {
       subrequests.count++;
       subrequests.inRound++;

@@ -185,7 +185,10 @@ function admitOthers(client: FailoverClient): void {
       mayGoOn(client, call.policy, call.operation)
     ) {
       endWait(client, call, "admitted");
-    } else others.add(held = call);
+    } else {
+      held = call;
+      others.add(call);
+    }
   }
 }
 
@@ -227,7 +230,8 @@ export function admitToPrimary(client: FailoverClient): void {
     const call = next(waitQueue);
     if (call === undefined) break;
     const ticket = { at: client.runtime.clock.now() };
-    waitQueue.tickets.add(call.operation.ticket = ticket);
+    call.operation.ticket = ticket;
+    waitQueue.tickets.add(ticket);
     endWait(client, call, "admitted");
   }
   if (waitQueue.forPrimary.size === 0) applyBufferingEvent(client, "emptied");

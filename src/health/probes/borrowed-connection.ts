@@ -29,7 +29,8 @@ export function borrowIdle(
   lease: Lease | undefined,
   isLent = false,
 ): BorrowedConnection | undefined {
-  return lease && {
+  if (lease === undefined) return undefined;
+  return {
     connection: lease.connection,
     lease,
     giveBack() {

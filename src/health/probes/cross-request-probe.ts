@@ -33,9 +33,11 @@ export async function shareProbe(
     if (!isUnderWay(scope, endpoint)) break;
   }
   const { sharedProbe } = endpoint;
-  const since = sharedProbe.since = scope.runtime.clock.now();
+  const since = scope.runtime.clock.now();
+  sharedProbe.since = since;
   try {
-    return sharedProbe.result = await probeItself();
+    sharedProbe.result = await probeItself();
+    return sharedProbe.result;
   } finally {
     // Another request may have taken over meanwhile, and still be probing.
     if (sharedProbe.since === since) sharedProbe.since = undefined;

@@ -252,7 +252,8 @@ async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<v
   const { client } = scope;
   const { clock, random } = client.runtime;
   const { probes } = endpoint;
-  const startedAt = probes.runningSince = clock.now();
+  const startedAt = clock.now();
+  probes.runningSince = startedAt;
   probes.requestedAt = Infinity;
   await probeAndReport(scope, endpoint);
   probes.runningSince = undefined;

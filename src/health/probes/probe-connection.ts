@@ -166,7 +166,8 @@ async function askIdle(
   lease?: Lease,
 ): Promise<ProbeResult | undefined> {
   const idle = borrowIdle(run.scope, run.endpoint, lease);
-  return idle && await askOver(run, bound, idle, bound.clock.now()).catch(() => undefined);
+  if (idle === undefined) return undefined;
+  return await askOver(run, bound, idle, bound.clock.now()).catch(() => undefined);
 }
 
 /**
@@ -192,7 +193,7 @@ async function askInUse(
     const limitMs = Math.min(bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
     const lease = limitMs > 0 ? await nextFree(pool, { ...bound, limitMs }, isFull) : undefined;
     if (isFull) pool.counts.probeRefusedAt = bound.clock.now();
-    const result = lease && await askIdle(run, bound, lease);
+    const result = lease ? await askIdle(run, bound, lease) : undefined;
     if (result !== undefined) return result;
   }
   const isOpen = isAnyUsable(pool.leases) && !isAboutServer(failure, endpoint.connector.dialect);
@@ -205,7 +206,7 @@ async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
   const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true ||
     (how === "full" && endpoint.measurementAskedAt !== undefined);
-  const asksRole = isUrgent && (how === "full" ? "full" : true);
+  const asksRole = isUrgent && how === "full" ? "full" : isUrgent;
   const onProgress = followLogin(scope.client, endpoint);
   // The client's own scope is that of the background tasks.
   const isForCall = isUrgent && scope !== scope.client.scope;

@@ -48,7 +48,9 @@ export function responseTime(candidates: readonly Member[], draw: BalanceContext
   const nearMs = nearestMs + READ_PREFERENCE_NUMBERS.latencyWindowMs;
   return lowest(candidates, draw, (member, now) => {
     const { roundTripMs = 0 } = member.load;
-    return cost(member, now) || (roundTripMs > nearMs ? roundTripMs / weightOf(member) : 0);
+    const costOfCalls = cost(member, now);
+    if (costOfCalls > 0) return costOfCalls;
+    return roundTripMs > nearMs ? roundTripMs / weightOf(member) : 0;
   });
 }
 
