@@ -271,8 +271,8 @@ export function noEndpointError(
 function adviceFor(members: readonly Member[], { work, preference }: Operation): string {
   const needsPrimary = work === "write" || preference.mode === "primary";
   if (!needsPrimary || members.some(({ role }) => role !== "replica")) return "";
-  const reader = members.find(({ endpoint, said }) =>
-    endpoint.access === "readOnly" && said?.report.role === "primary"
+  const reader = members.find(({ endpoint, said: lastReport }) =>
+    endpoint.access === "readOnly" && lastReport?.report.role === "primary"
   );
   if (reader !== undefined) {
     return `. Endpoint "${reader.endpoint.id}" leads to a primary, but is declared readOnly: check the addresses`;

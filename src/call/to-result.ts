@@ -92,11 +92,13 @@ function rowsOf<R>({ rows, fields }: Answer<R>, options: DriverOptions | undefin
 
 /** For `routing/rules/lone-replica.ts`. While the role is unknown, only a text that writes counts. */
 function mayHaveWritten(
-  { member: { role, load, said }, lastToldRole }: HealthEndpoint,
+  { member: { role, load, said: lastReport }, lastToldRole }: HealthEndpoint,
   { plan: { classification: { intent } }, mayOnlyRead, pinnedConnection }: Operation,
 ): boolean {
   if (role === "replica" || (mayOnlyRead && pinnedConnection !== undefined)) return false;
   if (load.committedAt !== undefined) return true;
-  if (intent === "read" || mayOnlyRead) return (said?.report.role ?? lastToldRole) === "primary";
+  if (intent === "read" || mayOnlyRead) {
+    return (lastReport?.report.role ?? lastToldRole) === "primary";
+  }
   return intent !== "transaction" && intent !== "session";
 }

@@ -57,10 +57,10 @@ export function otherPrimaries(client: FailoverClient, endpoint: HealthEndpoint)
  * restored backup or the like.
  */
 function claimsToBePrimary({ topology }: FailoverClient, { member }: HealthEndpoint): boolean {
-  const { role, generation, timeline, said } = member;
+  const { role, generation, timeline, said: lastReport } = member;
   // A further address has the role of a replica, also while it reaches the primary.
-  if (role === "replica" && said?.report.role === "primary") {
-    return (said.report.generation ?? 0) === generationOf(topology);
+  if (role === "replica" && lastReport?.report.role === "primary") {
+    return (lastReport.report.generation ?? 0) === generationOf(topology);
   }
   if (role !== "outdated") return role === "primary";
   return generation === undefined ? timeline === undefined : generation === generationOf(topology);

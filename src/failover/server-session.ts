@@ -124,8 +124,8 @@ export class ServerSession {
     const borrowed = this.#borrowed;
     this.#closed = true;
     // Each failover opens a new connection to the primary: the pool would grow with each.
-    const stays = borrowed?.lease !== undefined || this.endpoint.member.role !== "primary";
-    if (borrowed === undefined || !stays || this.#isBusy || this.#client.closed) {
+    const goesToPool = borrowed?.lease !== undefined || this.endpoint.member.role !== "primary";
+    if (borrowed === undefined || !goesToPool || this.#isBusy || this.#client.closed) {
       this.#destroyConnection();
     } else this.#client.scope.keep(this.#giveBack(borrowed, false));
   }

@@ -35,12 +35,12 @@ export function isInUse(client: HealthClient, endpoint: HealthEndpoint): boolean
 
 /** The lowest comes first. A primary that is down stays in use until it has a successor: alerts have to show it. */
 function rankOf({ member, health, circuit, answered }: HealthEndpoint): number {
-  const { role, endpoint, said } = member;
+  const { role, endpoint, said: lastReport } = member;
   if (role === "primary" && endpoint.host?.wanted !== "standby") return 0;
   const trouble = health.state === "alive" && circuit.phase === "closed" ? 0 : 4;
   // At the start a standby may answer before the primary.
   if (role === "unknown") return trouble + 2;
-  if (role !== "replica" || said?.report.role === "primary") return trouble + 4;
+  if (role !== "replica" || lastReport?.report.role === "primary") return trouble + 4;
   return trouble + (answered > 0 ? 1 : 3);
 }
 

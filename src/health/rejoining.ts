@@ -27,9 +27,10 @@ export function isRejoining(
 
 /** For how long an outdated endpoint is overdue to follow the primary; `Infinity`: it is not expected to. */
 export function rejoinLateMs(endpoint: HealthEndpoint, now: number): number | undefined {
-  const { member: { role, said }, rejoinStatus } = endpoint;
+  const { member: { role, said: lastReport }, rejoinStatus } = endpoint;
   if (role !== "outdated") return undefined;
   if (isRejoining(endpoint, now)) return 0;
-  const isLate = said?.report.receivedPosition !== undefined && rejoinStatus?.state === "following";
+  const isLate = lastReport?.report.receivedPosition !== undefined &&
+    rejoinStatus?.state === "following";
   return isLate ? now - rejoinStatus.since : Infinity;
 }

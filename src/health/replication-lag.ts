@@ -194,9 +194,9 @@ function primaryStoppedAt({ endpoints }: HealthClient): number {
     const { networkCode, sqlState } = saidOf(lastError);
     const isOff = networkCode === "ECONNREFUSED" || sqlState === "57P03";
     if (member.role !== "primary" || health.state === "alive" || !isOff) continue;
-    const isFollowed = [...endpoints.values()].some(({ member: { said } }) =>
-      said?.report.receiving === true && (said.report.reportedAt ?? NaN) -
-            (said.report.replicatedAt ?? NaN) < said.at - healthSince
+    const isFollowed = [...endpoints.values()].some(({ member: { said: lastReport } }) =>
+      lastReport?.report.receiving === true && (lastReport.report.reportedAt ?? NaN) -
+            (lastReport.report.replicatedAt ?? NaN) < lastReport.at - healthSince
     );
     // A commit since then shows that only the way from here is closed.
     if (!isFollowed) return healthSince;

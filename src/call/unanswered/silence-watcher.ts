@@ -227,8 +227,9 @@ export class SilenceWatcher {
 
   /** The endpoint answers again, and the statement does not. */
   #findAfterReturn({ connection: { backend } }: Lease): Finding {
-    const { endpoint: { member: { role, said } }, operation: { scope, plan } } = this.#attempt;
-    const [own, present] = [backend?.server ?? this.#server, said?.report.server];
+    const { endpoint: { member: { role, said: lastReport } }, operation: { scope, plan } } =
+      this.#attempt;
+    const [own, present] = [backend?.server ?? this.#server, lastReport?.report.server];
     const isNamed = own !== undefined && present !== undefined;
     // Its address leads to another server now, as after a failover that keeps the timeline.
     if (isNamed && own !== present) return role === "primary" ? "superseded" : "leftBehind";

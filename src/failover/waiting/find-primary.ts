@@ -52,9 +52,9 @@ export function awaitContest({ client, pending }: FailoverScope): Promise<unknow
   const undecided = [...client.endpoints.values()].flatMap((one) =>
     undecidedPrimary(client, one)?.id ?? undecidedBy(client.topology, one.id)
   );
-  const asked = [...pending.probes].filter(([{ id, member: { said, absence } }]) =>
+  const asked = [...pending.probes].filter(([{ id, member: { said: lastReport, absence } }]) =>
     // A rival may have left read-only mode.
-    undecided.includes(id) || (said?.report.isReadOnly === true && absence === undefined)
+    undecided.includes(id) || (lastReport?.report.isReadOnly === true && absence === undefined)
   );
   return Promise.all(asked.map(([, answer]) => answer));
 }

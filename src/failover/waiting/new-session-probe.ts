@@ -73,11 +73,11 @@ function needsNewSession(
     return true;
   }
   // Open sessions do not show that a lone replica's address, or a rival of the primary, takes writes by now.
-  const { role, said, absence } = endpoint.member;
+  const { role, said: lastReport, absence } = endpoint.member;
   const mayBeOld = absence === undefined &&
     (endpoints.size === 1
       ? role === "replica" && lostPrimary === undefined
-      : role !== "primary" && said?.report.isReadOnly === true);
+      : role !== "primary" && lastReport?.report.isReadOnly === true);
   const refusals = mayBeOld ? noteWriteRefusal(client, endpoint) : endpoint.refusals;
   if (refusals === undefined) return false;
   // The address may move on while the read-only server stays up (blue/green).

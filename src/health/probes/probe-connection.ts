@@ -126,8 +126,9 @@ function noteStall({ scope, endpoint, startedAt }: ProbeRun, { code }: Failure):
 
 /** The endpoint has answered with a refusal that only concerns this probe. It keeps the role that it has. */
 function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeResult {
-  const { role, said } = endpoint.member;
-  const report = said?.report ?? (role === "primary" || role === "replica" ? { role } : undefined);
+  const { role, said: lastReport } = endpoint.member;
+  const report = lastReport?.report ??
+    (role === "primary" || role === "replica" ? { role } : undefined);
   if (report !== undefined) endpoint.lastError = undefined;
   else {
     recordError(endpoint, {

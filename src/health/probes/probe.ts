@@ -206,8 +206,8 @@ function applyReport(
 ): boolean {
   if (over || isRemoved(client, endpoint) || !takesTurn(client, endpoint, report)) return false;
   // A handshake that said "replica" meanwhile has not told the timeline.
-  const { role, said } = endpoint.member;
-  const isFirst = said === undefined && role === "replica" && report.role === role;
+  const { role, said: lastReport } = endpoint.member;
+  const isFirst = lastReport === undefined && role === "replica" && report.role === role;
   const isNews = (isFirst || !wasConfirmedSince(endpoint, askedAt)) &&
     !isRepeatedPrimaryClaim(client, endpoint, report);
   if (isNews) applyRoleReport(client, endpoint, report);

@@ -83,9 +83,9 @@ export async function requestAsCaller(
 /** Whether the endpoint's next login is to bring its report, for which a probe would need a second connection. */
 export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
   if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
-  const { member: { role, said }, roleCheck } = endpoint;
+  const { member: { role, said: lastReport }, roleCheck } = endpoint;
   return roleCheck.isWanted === true ||
-    (said === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
+    (lastReport === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
 }
 
 /**
@@ -105,9 +105,9 @@ export function handleHandshake(
   }
   if (toldRole === undefined) return;
   endpoint.lastToldRole = toldRole;
-  const { role, said } = endpoint.member;
+  const { role, said: lastReport } = endpoint.member;
   // The probe of an endpoint without calls may replace its connections, whose handshakes would ask for the next one.
-  if (toldRole === (isBarred(role) ? said?.report.role : role)) return;
+  if (toldRole === (isBarred(role) ? lastReport?.report.role : role)) return;
   if (!wasConfirmedSince(endpoint, askedAt)) {
     updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
   }

@@ -33,13 +33,18 @@ export function isSwitchingOver(
 }
 
 /** Whether it has replayed a position, or a commit, from after this client's last write. */
-function hasOwnWrites({ lastPrimary }: Topology, { load, said, trend }: Member): boolean {
+function hasOwnWrites(
+  { lastPrimary }: Topology,
+  { load, said: lastReport, trend }: Member,
+): boolean {
   if (load.committedAt === undefined) return true;
-  if (lastPrimary === undefined || said?.report.role !== "replica" || trend?.isBalanced === true) {
+  if (
+    lastPrimary === undefined || lastReport?.report.role !== "replica" || trend?.isBalanced === true
+  ) {
     return false;
   }
   const { position = Infinity, reportedAt = Infinity } = lastPrimary.report;
-  const { replayedPosition = 0, replicatedAt = 0 } = said.report;
+  const { replayedPosition = 0, replicatedAt = 0 } = lastReport.report;
   const afterReportMs = load.committedAt - lastPrimary.at + REPORT_AGE_MS;
   return (afterReportMs < 0 && position - replayedPosition <= HEADER_BYTES) ||
     replicatedAt > reportedAt + afterReportMs;
