@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { HealthEndpoint, HealthScope, ProbeResult } from "../health/state.ts";
+import type { HealthEndpoint, HealthScope } from "../health/state.ts";
 import type { CallerContext } from "../async/caller-context.ts";
 import type { Pool } from "../pool/pool.ts";
 import type { RoutingClient, RoutingSettings } from "../routing/state.ts";
@@ -59,8 +59,7 @@ export interface CallClient extends RoutingClient {
 /** The owner of connections: the process, or one request in Workers. */
 export interface CallScope extends HealthScope {
   readonly client: CallClient;
-  readonly pending: {
-    readonly probes: Map<HealthEndpoint, Promise<ProbeResult>>;
+  readonly pending: HealthScope["pending"] & {
     /** The last question to each endpoint about the connections in use (`lost-connection.ts`). */
     readonly idleQueries: WeakMap<HealthEndpoint, IdleQuestion>;
     readonly confirmation: Confirmation;

@@ -79,6 +79,7 @@ export class ProcessScope implements IoScope, ScopeSource {
 export function nothingPending(): IoScope["pending"] {
   return {
     probes: new Map(),
+    connectionsReturned: undefined,
     positionQueries: { underway: undefined, next: undefined },
     idleQueries: new WeakMap(),
     abortListeners: new AbortListeners(),

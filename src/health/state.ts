@@ -293,8 +293,12 @@ export interface ProbeTimes {
 /** The I/O that calls may use, as far as this folder and those below know it. */
 export interface HealthScope extends TopologyScope {
   readonly client: HealthClient;
-  /** The probes under way, shared by all callers that may wait for the same promise. */
-  readonly pending: { readonly probes: Map<HealthEndpoint, Promise<ProbeResult>> };
+  readonly pending: {
+    /** The probes under way, shared by all callers that may wait for the same promise. */
+    readonly probes: Map<HealthEndpoint, Promise<ProbeResult>>;
+    /** Resolves when each probe that has applied a report has returned its connection, or keeps it for a comparison. */
+    connectionsReturned: Promise<void> | undefined;
+  };
   poolOf(endpoint: HealthEndpoint): Pool;
   /** Runs work that goes on after the request has closed its connections. The work never rejects. */
   detach(work: (scope: this) => Promise<void>): void;

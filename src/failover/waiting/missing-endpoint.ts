@@ -91,8 +91,9 @@ function waitInQueue(
     const isOver = call.state !== "waiting" || limitMs === 0;
     if (isOver || requestWatchdog === undefined) {
       const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
-      // The probe that admits a call gives its connection back two microtasks later. Before that the call would log in.
-      return { lacks: "endpoint", limitMs, request: () => woken.then().then(), review };
+      // The call takes the connection of the probe that has admitted it. Otherwise it would log in.
+      const request = () => woken.then(() => operation.scope.pending.connectionsReturned);
+      return { lacks: "endpoint", limitMs, request, review };
     }
     const search = operation.scope.pending.primarySearch;
     return {

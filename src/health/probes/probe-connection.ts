@@ -56,6 +56,8 @@ export interface ProbeRun {
   readonly startedAt: number;
   /** Returns its connection, to be called after the result was applied (`probe.ts`). */
   release?: () => void;
+  /** Ends its part in `connectionsReturned` of the scope. */
+  resumeCalls?: () => void;
 }
 
 /**

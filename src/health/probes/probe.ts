@@ -101,6 +101,7 @@ async function probeAndRelease(
   try {
     return await probeAndApply(run);
   } finally {
+    run.resumeCalls?.();
     run.release?.();
   }
 }
@@ -151,7 +152,10 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   const earlier = report.role === "primary" ? earlierCandidate(client, endpoint) : undefined;
   if (earlier !== undefined) await probe(scope, earlier);
   const { probes } = scope.pending;
-  const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
+  const apply = (): boolean => {
+    holdAdmittedCalls(run);
+    return applyReport(scope, endpoint, report, startedAt);
+  };
   const isUnverified = describeNow(client, endpoint).reasons.includes("unverified");
   const isApplied = isEarlyClaim(client, endpoint, report, isUnverified)
     ? await applyAfterRivals(scope, endpoint, report, apply)
@@ -165,9 +169,24 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     probeRivals(scope, endpoint);
     updateRejoinStatus(client, endpoint, report);
     const comparing = probeForComparison(scope, endpoint, probe);
-    if (comparing !== undefined) await comparing;
+    if (comparing !== undefined) {
+      // No call waits for the answers of other servers.
+      run.resumeCalls?.();
+      await comparing;
+    }
   }
   return found;
+}
+
+/** Lets the calls that the probe's report admits wait for its connection. Requests share no promise, and poll instead. */
+function holdAdmittedCalls(run: ProbeRun): void {
+  const { pending, isRequest } = run.scope;
+  if (isRequest) return;
+  // Calls that were admitted earlier go on first.
+  const earlier = pending.connectionsReturned;
+  pending.connectionsReturned = new Promise((resolve) => {
+    run.resumeCalls = () => resolve(earlier);
+  });
 }
 
 /** Whether another server counts as the primary, and the store has yet to say what was decided between them. */
