@@ -37,25 +37,22 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (bookmark === undefined || bookmark.isDropped || work === "write") return tiers;
   const now = client.runtime.clock.now();
-  return bookmarked(
-    tiers,
-    client.topology.members,
-    ({ endpoint: { id }, role, said: lastReport }) => {
-      const endpoint = client.endpoints.get(id);
-      if (endpoint === undefined || (role === "unknown" && !bookmark.check)) return "lacks";
-      // Also if another server at its address has the bookmark: the call may well reach the late one again.
-      if (laggingReplicas.includes(id)) {
-        const hasCaughtUp = lastReport && lastReport.at > laggedAt &&
-          (lastReport.report.replayedPosition ?? 0) >= bookmark.position;
-        return hasCaughtUp ? "late" : "lacks";
-      }
-      if (hasNoPosition(endpoint)) {
-        return now >= (bookmark.pinnedUntil ?? Infinity) ? "has" : "lacks";
-      }
-      if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
-      return missedRecently(endpoint, bookmark, now) ? "late" : "may";
-    },
-  );
+  return bookmarked(tiers, client.topology.members, (member) => {
+    const { endpoint: { id }, role, said: lastReport } = member;
+    const endpoint = client.endpoints.get(id);
+    if (endpoint === undefined || (role === "unknown" && !bookmark.check)) return "lacks";
+    // Also if another server at its address has the bookmark: the call may well reach the late one again.
+    if (laggingReplicas.includes(id)) {
+      const hasCaughtUp = lastReport !== undefined && lastReport.at > laggedAt &&
+        (lastReport.report.replayedPosition ?? 0) >= bookmark.position;
+      return hasCaughtUp ? "late" : "lacks";
+    }
+    if (hasNoPosition(endpoint)) {
+      return now >= (bookmark.pinnedUntil ?? Infinity) ? "has" : "lacks";
+    }
+    if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
+    return missedRecently(endpoint, bookmark, now) ? "late" : "may";
+  });
 }
 
 /** Whether a lone replica serves the call in the primary's place. Not if the call or its session asks for the primary. */
