@@ -159,22 +159,22 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
     }
     probeAndAdmit(scope, endpoint, maySpend);
   }
+}
 
-  /** Probes the endpoint, and admits the calls that it can serve when it answers. */
-  function probeAndAdmit(
-    scope: FailoverScope,
-    endpoint: FailoverEndpoint,
-    maySpend: boolean,
-  ): void {
-    const { client } = scope;
-    const onProbed = (found: ProbeResult): void => {
-      if (found.report !== undefined) admitNews(client, endpoint);
-    };
-    scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(onProbed));
-    const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
-    const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
-    if (overtaking !== undefined) scope.keep(overtaking.then(onProbed));
-  }
+/** Probes the endpoint, and admits the calls that it can serve when it answers. */
+function probeAndAdmit(
+  scope: FailoverScope,
+  endpoint: FailoverEndpoint,
+  maySpend: boolean,
+): void {
+  const { client } = scope;
+  const onProbed = (found: ProbeResult): void => {
+    if (found.report !== undefined) admitNews(client, endpoint);
+  };
+  scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(onProbed));
+  const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
+  const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
+  if (overtaking !== undefined) scope.keep(overtaking.then(onProbed));
 }
 
 /** Counts a probe, unless the endpoint is full or wakes up, and its pause is not over. A new call shortens the pause. */

@@ -95,23 +95,23 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     const open = await askInUse(run, bound, failure, kind === "overloaded");
     return open ?? recordFailedProbe(run, failure, kind);
   }
+}
 
-  /** Records the failure. An endpoint that has refused the probe with an error of its own is alive. */
-  function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): ProbeResult {
-    const { scope, endpoint, startedAt } = run;
-    // A failure does not count if close() caused it, or if the endpoint has answered a call
-    // meanwhile.
-    const isNews = !scope.over && endpoint.answeredAt <= startedAt;
-    if (isNews) {
-      recordFailedRequest(endpoint, failure);
-      const fields = saidBy(failure);
-      recordError(endpoint, { kind, message: redact(failure), fields });
-    }
-    const answered = failure.origin === "server" && kind !== "unavailable" &&
-      kind !== "disconnected";
-    if (isNews && !answered) noteStall(run, failure);
-    return answered ? { alive: true } : { alive: false, failure };
+/** Records the failure. An endpoint that has refused the probe with an error of its own is alive. */
+function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): ProbeResult {
+  const { scope, endpoint, startedAt } = run;
+  // A failure does not count if close() caused it, or if the endpoint has answered a call
+  // meanwhile.
+  const isNews = !scope.over && endpoint.answeredAt <= startedAt;
+  if (isNews) {
+    recordFailedRequest(endpoint, failure);
+    const fields = saidBy(failure);
+    recordError(endpoint, { kind, message: redact(failure), fields });
   }
+  const answered = failure.origin === "server" && kind !== "unavailable" &&
+    kind !== "disconnected";
+  if (isNews && !answered) noteStall(run, failure);
+  return answered ? { alive: true } : { alive: false, failure };
 }
 
 /** A server that has stopped refuses connections, and has closed the open ones. Any other failure may be a stall. */
