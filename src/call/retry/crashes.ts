@@ -18,6 +18,9 @@ export const MAX_CRASHES = 2;
 /** Beyond the network's delay, a dead connection fails and a crashed server ends its sessions within this time (our choice). */
 const NOTICED_MS = 100;
 
+/** Marks an error whose message names the crashes. A property, so that the copy made by `withCallerStack` has it too. */
+const NAMES_CRASHES = Symbol("names crashes");
+
 /** A connection that broke under a call. All attempts and copies of the call share one list of them. */
 export interface Break {
   readonly endpoint: HealthEndpoint;
@@ -90,6 +93,8 @@ export function suspectedCrashes(breaks: readonly Break[] = []): number {
 /**
  * Rejects with the call's error, and the reason in its message, if the call must not be sent again. `undefined`: it may be,
  * and there is nothing to wait for.
+ *
+ * @param quoted the error whose message `toError` copies, if it does
  */
 export function refuseAfterCrashes(
   scope: HealthScope,
@@ -99,6 +104,7 @@ export function refuseAfterCrashes(
     readonly deadlineAt: number;
   },
   toError: () => Error,
+  quoted?: Error,
 ): Promise<void> | undefined {
   if (suspectedCrashes(breaks) < MAX_CRASHES) return undefined;
   const checked = Promise.all(breaks.map((one) => one.checked));
@@ -106,16 +112,20 @@ export function refuseAfterCrashes(
   return wait(scope, signal, leftMs, checked).then(() => {
     if (signal?.aborted === true || suspectedCrashes(breaks) < MAX_CRASHES) return;
     const error = toError();
-    const ids = breaks.flatMap(({ isCrash, endpoint }) => isCrash === false ? [] : endpoint.id);
-    const why =
-      `. A server went down or lost all connections twice while it ran (${
-        ids.join(", ")
-      }), and it may be the cause: ` +
-      "see the servers' logs before you run it again";
-    if (!error.message.includes(why)) {
-      error.stack &&= error.stack.replace(error.message, (message) => message + why);
-      error.message += why;
-    }
+    // A statement and the retry loop around it share their breaks, so both come here.
+    if (!(NAMES_CRASHES in (quoted ?? error))) nameCrashes(error, breaks);
     throw error;
   });
+}
+
+function nameCrashes(error: Error, breaks: readonly Break[]): void {
+  const ids = breaks.flatMap(({ isCrash, endpoint }) => isCrash === false ? [] : endpoint.id);
+  const why =
+    `. A server went down or lost all connections twice while it ran (${
+      ids.join(", ")
+    }), and it may be the cause: ` +
+    "see the servers' logs before you run it again";
+  error.stack &&= error.stack.replace(error.message, (message) => message + why);
+  error.message += why;
+  Reflect.defineProperty(error, NAMES_CRASHES, { value: true });
 }
