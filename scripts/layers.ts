@@ -144,7 +144,10 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     imports: ["src/call/state.ts", "src/health/detect-pooler.ts", "src/pool/send.ts"],
   },
 
-  "dashboard/": { imports: ["mod.ts", "adapters/shared/api-format/"], packages: ["preact"] },
+  "dashboard/": {
+    imports: ["mod.ts", "src/model/event.ts", "adapters/shared/api-format/"],
+    packages: ["preact"],
+  },
   // An example uses what a user can. The demo starts the tests' servers.
   "examples/": { imports: ["mod.ts", "adapters/", "test/"], packages: "any" },
 };

@@ -5,6 +5,7 @@
  */
 
 import type { HoldfastEvent } from "../../mod.ts";
+import { BECAUSE_DOWN } from "../../src/model/event.ts";
 import type { EntryContent } from "./entry.ts";
 import { duration } from "./numbers.ts";
 
@@ -109,7 +110,7 @@ function describeCircuit(
       text: `has an open circuit: ${because}`,
       topic: "outage",
       // The health event has already reported the outage, with its cause.
-      isDetail: because === "it is down",
+      isDetail: because === BECAUSE_DOWN,
     };
 }
 

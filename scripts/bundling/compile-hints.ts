@@ -2,6 +2,9 @@
  * Makes V8 compile the functions of a first read while it loads the file. It does that for a function in parentheses;
  * any other it parses again at its first call. Bundlers keep the parentheses. A method cannot have them.
  *
+ * From the import to the first row, they save 9 of 134 ms on Node 24, and 18 of 95 ms on Deno with its code cache. On
+ * Bun they cost 15 of 163 ms, or nothing in an application's bundle (medians of 32 alternating runs on two idle cores).
+ *
  * `npm run hints` records the functions in `compile-hints.txt`. An outdated list costs time and nothing else.
  *
  * @module

@@ -16,7 +16,7 @@ import {
   reportEndpointFailure,
   reportFailure,
 } from "../health/record-attempt.ts";
-import { saidBy } from "../outcomes/error-details.ts";
+import { detailsOfFailure } from "../outcomes/error-details.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { LocalFailure } from "./local-failure.ts";
 import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
@@ -39,7 +39,7 @@ export function attributeFailure(
   if (outcome.scope === "endpoint") {
     recordFailedRequest(endpoint, failure);
     const secrets = secretsOf(operation);
-    const fields = saidBy(failure, secrets);
+    const fields = detailsOfFailure(failure, secrets);
     recordError(endpoint, {
       kind: outcome.kind,
       message: failure ? redact(failure, secrets) : message,

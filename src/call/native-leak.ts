@@ -10,7 +10,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { warn } from "../observability/warnings.ts";
 import { sendText } from "../pool/send.ts";
 import type { Connection } from "../ports/connector.ts";
-import { stays } from "../statement/session/left-to-others.ts";
+import { outlasts } from "../statement/session/left-to-others.ts";
 import type { Left, StateStep } from "../statement/session/session-use.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { namesLock } from "./end-locks.ts";
@@ -99,7 +99,7 @@ function follow(
 }
 
 function afterStep(left: Left[], step: StateStep): Left[] {
-  if (typeof step === "string") return left.filter((one) => stays(one, new Set([step])));
+  if (typeof step === "string") return left.filter((one) => outlasts(one, new Set([step])));
   // A refused COMMIT would not remove these.
   if (step.state === "lock" || step.state === "prepared") return left;
   const isListed = left.some(({ state, name }) => state === step.state && name === step.name);

@@ -27,9 +27,9 @@ import { poolerRefusal } from "../outcomes/pooler.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import { atAddress } from "../outcomes/address.ts";
-import { causeOf, saidBy } from "../outcomes/error-details.ts";
+import { causeOf, detailsOfFailure } from "../outcomes/error-details.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
-import { lastErrorOf, mainError, saidOf } from "../health/unavailable-reason.ts";
+import { detailsOfLastError, lastErrorOf, mainError } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
@@ -70,7 +70,7 @@ export function toError(
     attempts: operation.attempts,
     kind,
     retryAfterMs,
-    ...saidBy(reported, secretsOf(operation)),
+    ...detailsOfFailure(reported, secretsOf(operation)),
   };
   const facts: ErrorFacts = { ...plain, cause: underlyingCause(operation, last, plain) };
   if (failure !== undefined && isOtherRequestIo(failure)) {
@@ -231,7 +231,7 @@ export function noEndpointError(
   const facts: ErrorFacts = {
     ...factsOf(operation),
     kind: lastError?.kind,
-    ...saidOf(lastError),
+    ...detailsOfLastError(lastError),
   };
   const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {

@@ -188,6 +188,7 @@ async function inOneStatement<R>(
             new AmbiguousWriteError(message, { attempts, kind: "disconnected", endpoint }),
             token,
           ),
+        doubt ?? error,
       );
       if (!(await pauseAfter(scope, bounds, run, error.retryAfterMs))) {
         throw unresolved(token, doubt ?? error);

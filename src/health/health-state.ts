@@ -5,6 +5,7 @@
  * @module
  */
 
+import { BECAUSE_DOWN } from "../model/event.ts";
 import { because as deductions } from "./rules/score.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";
@@ -39,7 +40,7 @@ export function updateHealth(
   }
   // Without this, an endpoint without calls would stay in service until its first callers had
   // failed.
-  if (state === "down") countAgainstCircuit(client, endpoint, { type: "down" }, "it is down");
+  if (state === "down") countAgainstCircuit(client, endpoint, { type: "down" }, BECAUSE_DOWN);
   rescore(endpoint, now);
 }
 

@@ -22,7 +22,7 @@ import {
   TRANSIT_MS,
 } from "./rules/replication-lag.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
-import { saidOf } from "./unavailable-reason.ts";
+import { detailsOfLastError } from "./unavailable-reason.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** How long a comparison takes at most, if the replica answers. */
@@ -191,7 +191,7 @@ export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): H
 /** Since when the primary is known not to run. One that is only silent may still take the writes of others. */
 function primaryStoppedAt({ endpoints }: HealthClient): number {
   for (const { member, lastError, health, healthSince } of endpoints.values()) {
-    const { networkCode, sqlState } = saidOf(lastError);
+    const { networkCode, sqlState } = detailsOfLastError(lastError);
     const isOff = networkCode === "ECONNREFUSED" || sqlState === "57P03";
     if (member.role !== "primary" || health.state === "alive" || !isOff) continue;
     const isFollowed = [...endpoints.values()].some(({ member: { said: lastReport } }) =>

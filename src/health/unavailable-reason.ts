@@ -48,14 +48,15 @@ export function lastErrorOf(endpoint: HealthEndpoint | undefined): LastError | u
     (endpoint?.circuit.phase === "closed" ? undefined : endpoint?.unavailableReason);
 }
 
-export function saidOf(error: LastError | undefined): ReportedErrorFields {
+export function detailsOfLastError(error: LastError | undefined): ReportedErrorFields {
   return (error as ReportedError | undefined)?.fields ?? {};
 }
 
 /** Whether the error is about this client's credentials or TLS settings. The server may serve all others. */
 export function isLoginError(error: LastError | undefined): boolean {
   return error !== undefined && "fields" in error &&
-    (error.kind === "misconfigured" || saidOf(error).networkCode === CREDENTIALS_FAILED);
+    (error.kind === "misconfigured" ||
+      detailsOfLastError(error).networkCode === CREDENTIALS_FAILED);
 }
 
 /** The error of the endpoint's last call or check, if no open connection could serve a call either. */
@@ -72,18 +73,18 @@ export function blockingError(
  */
 export function refusedLogin(endpoint: HealthEndpoint): LastError | undefined {
   const error = blockingError(endpoint);
-  const isFull = error?.kind === "overloaded" && saidOf(error).sqlState !== undefined;
+  const isFull = error?.kind === "overloaded" && detailsOfLastError(error).sqlState !== undefined;
   return isFull || isLoginError(error) ? error : undefined;
 }
 
 export function codeOf(error: LastError | undefined): string | undefined {
-  const { sqlState, networkCode } = saidOf(error);
+  const { sqlState, networkCode } = detailsOfLastError(error);
   return sqlState ?? networkCode;
 }
 
 /** Why a login was refused. Only the server's words are shown: those of an application's password function may hold a secret. */
 export function refusalOf(error: LastError | undefined): string | undefined {
-  const { sqlState, networkCode } = saidOf(error);
+  const { sqlState, networkCode } = detailsOfLastError(error);
   return sqlState === undefined ? networkCode ?? error?.kind : `${sqlState}, ${error?.message}`;
 }
 

@@ -14,10 +14,10 @@ import {
   UsageError,
 } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { lastErrorOf, mainError, saidOf } from "../health/unavailable-reason.ts";
+import { detailsOfLastError, lastErrorOf, mainError } from "../health/unavailable-reason.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
-import { saidBy } from "../outcomes/error-details.ts";
+import { detailsOfFailure } from "../outcomes/error-details.ts";
 import { redact } from "../outcomes/redact.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import type { Connector } from "../ports/connector.ts";
@@ -59,7 +59,7 @@ export function noPrimary(client: SessionClient): HoldfastError {
   const last = mainError(errors);
   return last === undefined
     ? new NoEndpointError(message)
-    : new UnavailableError(message, { kind: last.kind, ...saidOf(last) });
+    : new UnavailableError(message, { kind: last.kind, ...detailsOfLastError(last) });
 }
 
 export function notOnPrimary({ id, connector }: HealthEndpoint): HoldfastError {
@@ -77,7 +77,7 @@ export function listenError(thrown: unknown, on: HealthEndpoint | undefined): Ho
   const endpoint = on?.id;
   const at = on && failure.phase === "connecting" ? atAddress(on, on.connector.direct) : "";
   const { kind } = classifyFailure(failure, "postgres");
-  const facts = { kind, ...saidBy(failure), endpoint };
+  const facts = { kind, ...detailsOfFailure(failure), endpoint };
   const message = `Cannot listen on endpoint "${endpoint}"${at}: ${redact(failure)}`;
   return kind === "statement"
     ? new QueryError(message, facts.sqlState, {}, facts)

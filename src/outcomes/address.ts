@@ -1,6 +1,5 @@
 /**
- * The address of an endpoint in the statistics, and in the message of an error, from which
- * `adapters/shared/api-format/problem-of.ts` removes it by its form.
+ * The address of an endpoint in the statistics, and in the message of an error.
  *
  * @module
  */
@@ -19,6 +18,11 @@ export function atAddress(
   const all = [...new Set(urls.map(hostAndPort))];
   const isShown = all.length > 0 && !all.some((one) => endpoint?.id.includes(one));
   return isShown ? ` at ${all.join().replaceAll(" ", "%20")}` : "";
+}
+
+/** Removes what `atAddress` has added to a message: a remote caller is not told internal addresses. */
+export function withoutAddresses(message: string): string {
+  return message.replace(/ at (?<=(?:ndpoint "[^"]*"|\(\w+) at )\S*\w/g, "");
 }
 
 /** The server's `host:port`, or the name of its binding. In an invalid URL, a part of the password may pass for the host. */

@@ -10,7 +10,7 @@ import type { ReportedErrorFields } from "../model/error.ts";
 import type { Failure } from "../model/failure.ts";
 
 /** The details of a failure. */
-export function saidBy(
+export function detailsOfFailure(
   failure: Failure | undefined,
   secrets?: Secrets,
 ): ReportedErrorFields {
@@ -32,14 +32,14 @@ export function saidBy(
 export function causeOf(failure: Failure | undefined, secrets?: Secrets): Error | undefined {
   if (failure === undefined) return undefined;
   const message = redact(failure, secrets);
-  const fields = saidBy(failure, secrets);
+  const fields = detailsOfFailure(failure, secrets);
   return fields.sqlState === undefined
     ? Object.assign(new Error(message), { code: failure.code })
     : new QueryError(message, fields.sqlState, {}, fields);
 }
 
 /** The details of an error, for another error that replaces it. */
-export function saidIn(
+export function detailsOfError(
   { sqlState, severity, routine, where, networkCode }: ReportedErrorFields,
 ): ReportedErrorFields {
   return { sqlState, severity, routine, where, networkCode };

@@ -111,9 +111,8 @@ function applyCircuit(
   if (event?.type === "told") {
     // The process that probes for all goes by its own probes.
     if (isProber(client) && entry.held) return;
-    const because = `other processes found it down${
-      entry.because === "" ? "" : ": "
-    }${entry.because}`;
+    const cause = entry.because === "" ? "" : `: ${entry.because}`;
+    const because = `other processes found it down${cause}`;
     moveCircuit(client, endpoint, event, because);
   } else if (event?.type === "isolate" || event?.type === "release") {
     // An operator may have isolated the endpoint in this process as well.

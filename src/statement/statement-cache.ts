@@ -11,7 +11,7 @@ import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
 import type { Token } from "./span.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
-import { lossOf, refusalOf } from "./session/session-loss.ts";
+import { lossOf, refusalOf, type SessionLoss } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
 import { WORKS } from "./session/session-state.ts";
 import { analyseSession, type SessionAnalysis } from "./session/analyse.ts";
@@ -31,8 +31,8 @@ export interface Plan extends SessionAnalysis {
   readonly placeholders: PlaceholderPlan;
   /** The called functions, if one of them is unknown; but for built-in ones that only read. */
   readonly calls?: readonly string[] | undefined;
-  /** The message if the text needs a session that lasts, for all of its effect or a part, with what to do instead. */
-  readonly loss?: string | undefined;
+  /** Set if the text needs a session that lasts, for all of its effect or a part. */
+  readonly loss?: SessionLoss | undefined;
   /** The error message if the text cannot run in a call of its own: nothing of its effect would remain. */
   readonly refusal?: string | undefined;
   /** How the text begins, ends or needs transactions, if it may. */

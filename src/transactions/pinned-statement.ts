@@ -18,7 +18,7 @@ import {
   type HoldfastError,
   UnavailableError,
 } from "../errors.ts";
-import { saidIn } from "../outcomes/error-details.ts";
+import { detailsOfError } from "../outcomes/error-details.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 
 /** A write was refused as read-only: the endpoint is not the primary, or no longer. Searches the primary. */
@@ -49,7 +49,7 @@ export function transactionLost(endpoint: HealthEndpoint, error: HoldfastError):
     attempts: 1,
     kind: error.kind,
     cause: error.cause,
-    ...saidIn(error),
+    ...detailsOfError(error),
   };
   if (error instanceof AbortedError) return new AbortedError(message, facts);
   // After a deadlock MySQL has rolled back the whole transaction: the rest of it cannot run on this connection.

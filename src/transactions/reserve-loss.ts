@@ -15,7 +15,7 @@ import {
 } from "../errors.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { Failure } from "../model/failure.ts";
-import { causeOf, saidBy, saidIn } from "../outcomes/error-details.ts";
+import { causeOf, detailsOfError, detailsOfFailure } from "../outcomes/error-details.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** Creates the error; `executed`: whether the statement ran during which the connection was lost. */
@@ -60,14 +60,14 @@ export function diedIdle(endpoint: HealthEndpoint, endedBy: Failure | undefined)
   const message =
     `The connection reserved on endpoint "${endpoint.id}" was lost while nothing ran on it` +
     `${cause ? ` (${cause.message})` : ""}: ${UNDONE}. Reserve another one`;
-  const fields = { ...saidBy(endedBy), cause, kind: "disconnected" } as const;
+  const fields = { ...detailsOfFailure(endedBy), cause, kind: "disconnected" } as const;
   return (executed) => new UnavailableError(message, { ...facts(endpoint, executed), ...fields });
 }
 
 /** A read lost its connection, and its second copy was refused because it writes. */
 export function wroteAfterAll(lost: HoldfastError): HoldfastError {
   const message = `${lost.message}. The statement writes: it may or may not be committed`;
-  return new AmbiguousWriteError(message, { cause: lost, attempts: 2, ...saidIn(lost) });
+  return new AmbiguousWriteError(message, { cause: lost, attempts: 2, ...detailsOfError(lost) });
 }
 
 export const RELEASED: string =

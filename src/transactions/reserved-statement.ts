@@ -82,7 +82,8 @@ export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall)
   const lending = await lendingOf(scope, endpoint, connection);
   if (lending === "kept") return;
   // Without the advice to reserve a connection: the caller has done that.
-  throw poolerError(endpoint, lending, plan.loss.replace(/\. [^]*/, ""));
+  const [problem] = plan.loss;
+  throw poolerError(endpoint, lending, problem);
 }
 
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { withoutAddresses } from "../../../src/outcomes/address.ts";
 import { describeProblem } from "../../../src/ports/inspector.ts";
 import {
   type ErrorCode,
@@ -106,11 +107,6 @@ function toProblem(error: HoldfastError): Problem {
       })),
     }),
   };
-}
-
-/** Removes what `src/outcomes/address.ts` has added: a remote caller is not told internal addresses. */
-function withoutAddresses(message: string): string {
-  return message.replace(/ at (?<=(?:ndpoint "[^"]*"|\(\w+) at )\S*\w/g, "");
 }
 
 function reportOf(error: HoldfastError & SubclassFields): ServerReport {

@@ -17,7 +17,7 @@ import { countedAttempts, remainingMs } from "../operation.ts";
 import type { ClassifiedFailure, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { lastingCause } from "../../outcomes/lasting.ts";
-import { saidBy } from "../../outcomes/error-details.ts";
+import { detailsOfFailure } from "../../outcomes/error-details.ts";
 import { throwIfEnded } from "../prepare-operation.ts";
 import { wait } from "../../async/wait.ts";
 import { awaitFacts } from "../selection/await-facts.ts";
@@ -122,7 +122,7 @@ function situationOf(
   const { random } = client.runtime;
   const { retry } = client.settings.execution;
   const { outcome } = failed;
-  const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
+  const isLasting = lastingCause(detailsOfFailure(failed.failure)) !== undefined;
   const hasOther = elsewhere(client, operation);
   // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.
   const connectMs = hasOther || outcome.kind !== "unavailable"

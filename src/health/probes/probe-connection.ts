@@ -24,7 +24,7 @@ import { noResponse } from "../../pool/pool-failure.ts";
 import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
-import { saidBy } from "../../outcomes/error-details.ts";
+import { detailsOfFailure } from "../../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../../topology/first-round.ts";
 import { recordError } from "../unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
@@ -105,7 +105,7 @@ function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): 
   const isNews = !scope.over && endpoint.answeredAt <= startedAt;
   if (isNews) {
     recordFailedRequest(endpoint, failure);
-    const fields = saidBy(failure);
+    const fields = detailsOfFailure(failure);
     recordError(endpoint, { kind, message: redact(failure), fields });
   }
   const answered = failure.origin === "server" && kind !== "unavailable" &&

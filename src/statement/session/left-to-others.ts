@@ -52,7 +52,7 @@ export function findLeft(effects: readonly StatementEffects[]): Left | undefined
         removed.add(step);
         certain.add(step);
       } else if (step.state === "lock") left ??= step;
-      else if (stays(step, ACCESS.test(`${step.state} ${step.name}`) ? certain : removed)) {
+      else if (outlasts(step, ACCESS.test(`${step.state} ${step.name}`) ? certain : removed)) {
         left = step;
       }
     }
@@ -61,7 +61,7 @@ export function findLeft(effects: readonly StatementEffects[]): Left | undefined
 }
 
 /** Whether the state outlasts those steps. */
-export function stays({ state, name }: Left, removed: ReadonlySet<string>): boolean {
+export function outlasts({ state, name }: Left, removed: ReadonlySet<string>): boolean {
   return !removed.has(`${state} ${name}`) &&
     (IDENTITY.test(`${state} ${name}`) || !removed.has(`${state} all`));
 }

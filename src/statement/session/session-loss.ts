@@ -11,16 +11,20 @@
 import type { Dialect } from "../../model/statement.ts";
 import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";
 
+/** What is wrong with a text, and what to do instead. */
+export type SessionLoss = readonly [problem: string, advice: string];
+
 /**
  * The message if a text cannot run in a call of its own: its whole effect would be lost, or it would read another caller's
  * state. `undefined`: it runs, and what it leaves ends with the call.
  */
 export function refusalOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
-  return uses.some(({ works }) => works) ? borrowedBy(uses) : lossOf(uses, dialect);
+  const loss = uses.some(({ works }) => works) ? borrowedBy(uses) : lossOf(uses, dialect);
+  return loss?.join(". ");
 }
 
-/** The message about state that is read before the text itself can have made it. */
-function borrowedBy(uses: readonly SessionUse[]): string | undefined {
+/** State that is read before the text itself can have made it. */
+function borrowedBy(uses: readonly SessionUse[]): SessionLoss | undefined {
   let hasLeft = false;
   for (const { reads, leaves, works, by } of uses) {
     if (reads !== undefined && !(reads === "variable" && hasLeft)) {
@@ -32,11 +36,8 @@ function borrowedBy(uses: readonly SessionUse[]): string | undefined {
   return undefined;
 }
 
-/**
- * The message about any state that would be lost, or read from another caller; `undefined`: there is none. A reserved
- * connection shows only its first sentence.
- */
-export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
+/** Any state that would be lost, or read from another caller; `undefined`: there is none. */
+export function lossOf(uses: readonly SessionUse[], dialect: Dialect): SessionLoss | undefined {
   const borrowed = borrowedBy(uses);
   if (borrowed !== undefined) return borrowed;
   let pending: SessionUse | undefined;
@@ -58,55 +59,70 @@ export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | 
 
 const KEEP = "db.reserve(), which keeps a connection until you release it";
 
-function wordedState(by: string, state: SessionState, dialect: Dialect): string {
+function wordedState(by: string, state: SessionState, dialect: Dialect): SessionLoss {
   const isPostgres = dialect === "postgres";
+  const elsewhere = "and the next statement may run on another one";
   switch (state) {
     case "lock":
-      return `${by} takes a lock that would end with this call: no connection ` +
-        `would hold the lock. Take it on ${KEEP}` +
+      return [
+        `${by} takes a lock that would end with this call: no connection would hold the lock`,
+        `Take it on ${KEEP}` +
         (isPostgres
           ? ", or take one that lasts for a transaction: pg_advisory_xact_lock() in db.transaction()"
-          : "");
+          : ""),
+      ];
     case "listen":
-      return `${by} would end with this call: no notification would arrive. ` +
-        `Use db.listen(channel, listener), or listen on ${KEEP}`;
+      return [
+        `${by} would end with this call: no notification would arrive`,
+        `Use db.listen(channel, listener), or listen on ${KEEP}`,
+      ];
     case "setting":
-      return `${by} sets something for its connection alone, and the next statement may run on another one. Set it in ` +
-        `db.transaction() for that transaction, on ${KEEP}, or ` +
+      return [
+        `${by} sets something for its connection alone, ${elsewhere}`,
+        `Set it in db.transaction() for that transaction, on ${KEEP}, or for all connections: ` +
         (isPostgres
-          ? "for all connections: alter role … set. For one caller there is db.session({ role, settings })"
-          : "for all connections: set global");
+          ? "alter role … set. For one caller there is db.session({ role, settings })"
+          : "set global"),
+      ];
     case "variable":
-      return `${by} keeps a value on its connection, and the next statement may run on another one. Do both in one ` +
-        `db.transaction(), or on ${KEEP}`;
+      return [
+        `${by} keeps a value on its connection, ${elsewhere}`,
+        `Do both in one db.transaction(), or on ${KEEP}`,
+      ];
     case "temporary":
-      return `${by} creates something that would end with this call. Create ` +
-        `and use it in one db.transaction(), or on ${KEEP}`;
+      return [
+        `${by} creates something that would end with this call`,
+        `Create and use it in one db.transaction(), or on ${KEEP}`,
+      ];
     case "prepared":
-      return `${by} prepares a statement on its connection, and the next one may run on another. Statements are ` +
-        `prepared automatically; to do it yourself, use ${KEEP}`;
+      return [
+        `${by} prepares a statement on its connection, and the next one may run on another`,
+        `Statements are prepared automatically; to do it yourself, use ${KEEP}`,
+      ];
     case "cursor":
-      return `${by} opens a cursor on its connection, and the next statement may run on another one. Read it in one ` +
-        `db.transaction(), or on ${KEEP}`;
+      return [
+        `${by} opens a cursor on its connection, ${elsewhere}`,
+        `Read it in one db.transaction(), or on ${KEEP}`,
+      ];
     case "other":
-      return `${by} changes its connection alone, and the next statement may run on another one. Use ${KEEP}`;
+      return [`${by} changes its connection alone, ${elsewhere}`, `Use ${KEEP}`];
   }
 }
 
-function wordedMemory(by: string, memory: SessionMemory): string {
-  const read =
+function wordedMemory(by: string, memory: SessionMemory): SessionLoss {
+  const problem =
     `${by} reads what an earlier statement has left on its connection, and that may have been ` +
     "somebody else's";
-  const together = `run both in one db.transaction(), or on ${KEEP}`;
+  const together = `both in one db.transaction(), or on ${KEEP}`;
   switch (memory) {
     case "sequence":
-      return `${read}. Let the insert return it (returning id), or ${together}`;
+      return [problem, `Let the insert return it (returning id), or run ${together}`];
     case "insertId":
-      return `${read}. The insert's own result has it as lastInsertId; or ${together}`;
+      return [problem, `The insert's own result has it as lastInsertId; or run ${together}`];
     case "rows":
-      return `${read}. The statement's own result has rowsAffected; or ${together}`;
+      return [problem, `The statement's own result has rowsAffected; or run ${together}`];
     case "warnings":
     case "variable":
-      return `${read}: ${together}`;
+      return [problem, `Run ${together}`];
   }
 }

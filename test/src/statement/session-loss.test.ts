@@ -6,7 +6,7 @@ import { NO_READS, READS_BY_HAND } from "./corpus.ts";
 
 function lossOf(text: string, dialect: Dialect = "postgres"): string | undefined {
   const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
-  return planFor(plans, text, dialect).loss;
+  return planFor(plans, text, dialect).loss?.join(". ");
 }
 
 function refusalOf(text: string, dialect: Dialect = "postgres"): string | undefined {

@@ -38,7 +38,7 @@ const UPSTREAM_SETTINGS = `select current_setting('primary_conninfo') as conninf
   current_setting('primary_slot_name') as slot`;
 
 /** Returns whether the server is still a standby, and if so sleeps for a millisecond. */
-const STILL_STANDBY = `select standby::text, case when standby then pg_sleep(0.001) end as nap
+const STILL_STANDBY = `select standby::text, case when standby then pg_sleep(0.001) end as slept
   from (select pg_is_in_recovery() as standby offset 0) as here`;
 /** The SQLSTATE of `pg_promote` on a primary: "recovery is not in progress". */
 const NO_STANDBY = "55000";

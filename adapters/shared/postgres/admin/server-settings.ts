@@ -36,9 +36,9 @@ export async function alterSystem(
   }
   // A change of `pg_conf_load_time()` shows that this session has reloaded. A session reloads only between statements,
   // so the statement that requests the reload still reads the old time.
-  const reload = "select pg_conf_load_time()::text as before, pg_reload_conf() as told";
+  const reload = "select pg_conf_load_time()::text as before, pg_reload_conf() as reloaded";
   const before = String(firstRow(await runQuery(reload, false))[0]);
-  const poll = `select now, case when now = ${literal(before)} then pg_sleep(0.001) end as nap
+  const poll = `select now, case when now = ${literal(before)} then pg_sleep(0.001) end as slept
     from (select pg_conf_load_time()::text as now offset 0) as here`;
   for (let polls = 0; polls < MAX_RELOAD_POLLS; polls++) {
     if (firstRow(await runQuery(poll, false))[0] !== before) return;

@@ -158,7 +158,7 @@ export class ServerViewQuery {
     extras: readonly Extra[],
   ): Promise<readonly [state: ReplicationStateRow, extras: ExtraValues]> {
     const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text as ${extra}`).join("");
-    const text = `select (${STATE_QUERY}) as account${columns}`;
+    const text = `select (${STATE_QUERY}) as state${columns}`;
     const [json, ...values] = firstRow(await this.#runQuery(text, true));
     const extraValues = Object.fromEntries(extras.map((extra, i) => [extra, values[i]]));
     return [JSON.parse(String(json)) as ReplicationStateRow, extraValues];
