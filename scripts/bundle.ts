@@ -22,6 +22,7 @@ import { parseSync } from "rolldown/utils";
 import { entries } from "./api.ts";
 import { BUN_PRAGMA } from "./bundling/bun-pragma.ts";
 import { addCompileHints, readHints } from "./bundling/compile-hints.ts";
+import { DECLARATION_ORDER } from "./bundling/declaration-order.ts";
 import { LINE_BREAKS } from "./bundling/line-breaks.ts";
 import { addPureAnnotations } from "./bundling/pure-annotations.ts";
 import { ROOT } from "./step.ts";
@@ -42,7 +43,10 @@ export async function bundleInto(folder: string): Promise<void> {
   const command = join(folder, "adapters/apps/command/main.js");
   await write(
     folder,
-    { input: { ...input, command }, plugins: [annotations(folder), LINE_BREAKS, BUN_PRAGMA] },
+    {
+      input: { ...input, command },
+      plugins: [annotations(folder), DECLARATION_ORDER, LINE_BREAKS, BUN_PRAGMA],
+    },
     {
       dir: join(folder, "bundled"),
       format: "esm",
