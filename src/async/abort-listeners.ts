@@ -20,7 +20,7 @@ export class AbortListeners {
 
   add(signal: AbortSignal, one: Abortable): void {
     let listener = this.#bySignal.get(signal);
-    if (listener === undefined) {
+    if (!listener) {
       listener = new Listener();
       this.#bySignal.set(signal, listener);
       signal.addEventListener("abort", listener.onAbort);

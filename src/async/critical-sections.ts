@@ -19,7 +19,7 @@ export function joinOrRepeat<T>(
   underway: Promise<T>,
   repeat: () => Promise<T>,
 ): Promise<T> {
-  if (sections === undefined) return underway;
+  if (!sections) return underway;
   return new Promise((resolve) => {
     let isOver = false;
     void underway.then((value) => {

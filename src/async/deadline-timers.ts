@@ -80,10 +80,10 @@ class SharedDeadlineTimers implements DeadlineTimers {
   set(entry: Entry, dueAt: number, now: number): void {
     entry.dueAt = dueAt;
     entry.previous = this.#tail;
-    if (this.#tail === undefined) this.#head = entry;
+    if (!this.#tail) this.#head = entry;
     else this.#tail.next = entry;
     this.#tail = entry;
-    if (entry.timer === undefined && entry.lease?.connection.setRef === undefined) {
+    if (!entry.timer && entry.lease?.connection.setRef === undefined) {
       entry.timer = this.#ref;
       if (++this.#refs === 1) this.#timer?.setRef?.(true);
     }
@@ -111,10 +111,10 @@ class SharedDeadlineTimers implements DeadlineTimers {
 
   #unlink(entry: Entry): void {
     const { previous, next } = entry;
-    if (previous === undefined && this.#head !== entry) return;
-    if (previous === undefined) this.#head = next;
+    if (!previous && this.#head !== entry) return;
+    if (!previous) this.#head = next;
     else previous.next = next;
-    if (next === undefined) this.#tail = previous;
+    if (!next) this.#tail = previous;
     else next.previous = previous;
     entry.previous = undefined;
     entry.next = undefined;

@@ -73,7 +73,7 @@ export function wait(
   work?: Promise<unknown>,
 ): Promise<WaitEnd> {
   return new Promise((resolve) => {
-    const end = beginWait({ clock, limitMs, cancels }, resolve, signal, work === undefined);
+    const end = beginWait({ clock, limitMs, cancels }, resolve, signal, !work);
     const done = (): boolean => end("done");
     work?.then(done, done);
     if (over) end("closed");

@@ -33,7 +33,7 @@ export function acquireTimeout(
   const { permits, counts: { refusal } } = pool;
   const usage = usageOf(permits);
   if (!isCold(permits)) {
-    const why = refusal === undefined ? "" : `, and no new one can be opened: ${redact(refusal)}`;
+    const why = refusal ? `, and no new one can be opened: ${redact(refusal)}` : "";
     const message = `No connection to endpoint "${endpoint.id}"${
       refusal ? atAddress(endpoint) : ""
     } came free within ${acquireTimeoutMs} ms (${usage})${why}`;
@@ -101,8 +101,8 @@ export function aborted(wasSent: boolean): LocalFailure {
 /** The deadline has passed. */
 export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailure {
   const { endpoint, operation, pool, lease, timer } = attempt;
-  operation.serviceMs = lease === undefined ? 0 : timer.ranMs(now);
-  if (lease === undefined) return unsent("timeout", usageOf(pool.permits));
+  operation.serviceMs = lease ? timer.ranMs(now) : 0;
+  if (!lease) return unsent("timeout", usageOf(pool.permits));
   // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
   reportAfterProbe(operation.scope, endpoint);
   if (!isSent(attempt)) return unsent("timeout", "no answer to the query that precedes the write");
@@ -156,7 +156,7 @@ export function noLongerServes(
 export function connectionEnded(connection: Connection): Promise<LocalFailure> {
   const ended = (outcome: unknown): LocalFailure => {
     const told = outcome instanceof Failure ? outcome : undefined;
-    const why = told === undefined ? "" : `: ${redact(told)}`;
+    const why = told ? `: ${redact(told)}` : "";
     return disconnected("no", `The connection had ended${why}`, told);
   };
   return sendText(connection, "").then(ended, ended);

@@ -120,7 +120,7 @@ export class AttemptTimer implements Entry, WatchedWork {
   }
 
   ranMs(now: number): number {
-    if (this.#attempt.operation.transfer !== undefined) this.#followProgress(now);
+    if (this.#attempt.operation.transfer) this.#followProgress(now);
     return this.#client.deadlineTimers.awake(now) - this.runAt;
   }
 
@@ -132,7 +132,7 @@ export class AttemptTimer implements Entry, WatchedWork {
   set(now: number): void {
     let dueAt = Math.min(this.#attempt.operation.deadlineAt, this.#checkAt);
     if (this.#overdueAt !== undefined) dueAt = Math.min(dueAt, this.#overdueAt);
-    if (this.lease === undefined) {
+    if (!this.lease) {
       dueAt = Math.min(dueAt, this.#acquireDeadline(now), this.#connectBy);
     } else if (this.#isChecked) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
     this.#client.deadlineTimers.set(this, dueAt, now);
@@ -143,7 +143,7 @@ export class AttemptTimer implements Entry, WatchedWork {
    * would wake the attempt again and again without ending it.
    */
   #acquireDeadline(now: number): number {
-    if (this.lease !== undefined || this.#acquireBy === undefined) return Infinity;
+    if (this.lease || this.#acquireBy === undefined) return Infinity;
     return now + this.#acquireBy - this.#client.deadlineTimers.awake(now);
   }
 

@@ -57,7 +57,7 @@ export class Attempt<R> implements Waiter {
     const { endpoint, operation } = this;
     this.resolve = resolve;
     this.reject = reject;
-    if (operation.trace !== undefined) operation.attemptBeganAt = operation.now;
+    if (operation.trace) operation.attemptBeganAt = operation.now;
     closeWindowIfDue(operation.scope.client, endpoint, operation.now);
     began(endpoint.member.load);
     this.timer.start();
@@ -69,16 +69,16 @@ export class Attempt<R> implements Waiter {
     const { pinnedConnection, native, now } = this.operation;
     const lease = pinnedConnection?.lease ?? (native?.owner ?? this.pool).acquire(this, now);
     if (this.isSettled) return;
-    if (lease !== undefined) this.lease = lease;
+    if (lease) this.lease = lease;
     else this.timer.waitsFrom(this.timer.runAt);
     this.timer.set(now);
-    if (lease !== undefined) this.#run(lease);
+    if (lease) this.#run(lease);
   }
 
   granted(lease: Lease, hasBegun = false): void {
     if (!hasBegun) this.timer.begins();
     const failure = whyNotUsable(this, lease);
-    if (failure === undefined) this.#run(lease);
+    if (!failure) this.#run(lease);
     else this.fail(failure);
   }
 
@@ -131,12 +131,12 @@ export class Attempt<R> implements Waiter {
     const { endpoint, operation, operation: { pinnedConnection } } = this;
     operation.now = now;
     operation.serviceMs = this.timer.ranMs(now);
-    if (pinnedConnection === undefined) this.recordCost();
+    if (!pinnedConnection) this.recordCost();
     this.settle();
-    if (pinnedConnection?.isOpening === true) abandoned(endpoint.member.load);
+    if (pinnedConnection?.isOpening) abandoned(endpoint.member.load);
     else ended(endpoint.member.load, operation.serviceMs, now);
     handleAnswer(operation.scope, endpoint, lease.connection);
-    if (pinnedConnection === undefined) this.release(lease);
+    if (!pinnedConnection) this.release(lease);
     else {
       // The connection is kept for the transaction's next statement.
       if (pinnedConnection.lease !== lease) pinnedConnection.routedAs = operation;
@@ -152,7 +152,7 @@ export class Attempt<R> implements Waiter {
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.fail(failure);
     if (failure.connection === "broken") this.destroy(lease, "broken");
-    else if (this.operation.pinnedConnection?.lease === undefined) this.release(lease);
+    else if (!this.operation.pinnedConnection?.lease) this.release(lease);
     this.fail(failure);
   }
 
@@ -168,13 +168,13 @@ export class Attempt<R> implements Waiter {
     this.settle();
     operation.now = this.pool.clock.now();
     this.#leave("overtaken");
-    operation.serviceMs = lease === undefined ? 0 : this.timer.ranMs(operation.now);
+    operation.serviceMs = lease ? this.timer.ranMs(operation.now) : 0;
     overtaken(this.endpoint.member.load, operation.serviceMs, operation.now);
     return lease !== undefined;
   }
 
   #leave(because: CloseReason): void {
-    if (this.lease === undefined) this.pool.forget(this);
+    if (!this.lease) this.pool.forget(this);
     else this.destroy(this.lease, because);
   }
 

@@ -87,7 +87,7 @@ export function recordLoadFailure(attempt: RunningAttempt, reason: Error, elapse
     else if (reason.connection === "usable") ended(load, elapsedMs, now);
     else failed(load, elapsedMs, now);
   } else if (
-    lease === undefined || !(reason instanceof LocalFailure) || reason.outcome.kind === "aborted"
+    !lease || !(reason instanceof LocalFailure) || reason.outcome.kind === "aborted"
   ) abandoned(load);
   else failed(load, elapsedMs, now);
 }

@@ -44,13 +44,13 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
       return position;
     }
     this.#early = sendEarlyRead<R>(this.endpoint, connection, this.operation);
-    if (this.#early !== undefined) this.timer.begins();
+    if (this.#early) this.timer.begins();
     return this.#early?.answer;
   }
 
   override granted(lease: Lease): void {
     if (this.#early?.connection !== lease.connection) {
-      if (this.#early?.take !== undefined) this.#early.connection.destroy();
+      if (this.#early?.take) this.#early.connection.destroy();
       this.#drop();
     }
     super.granted(lease, this.#early !== undefined);
@@ -60,7 +60,7 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
     const { endpoint, operation, timer } = this;
     if (this.#position?.[0] === lease.connection) {
       return this.#position[1].then((told) => {
-        if (told !== undefined) recordPosition(operation.scope.client, endpoint, lease, told);
+        if (told) recordPosition(operation.scope.client, endpoint, lease, told);
         operation.isPositionChecked = true;
         timer.begins();
         return runStatement<R>(endpoint, lease, operation, timer);
@@ -75,13 +75,13 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
   protected override fail(reason: AttemptError): void {
     // A server that refuses a login runs nothing of what came with it.
     const isRefused = "origin" in reason && reason.origin === "server";
-    if (!this.isSettled && this.lease === undefined && !isRefused) this.#drop();
+    if (!this.isSettled && !this.lease && !isRefused) this.#drop();
     super.fail(reason);
   }
 
   #drop(): void {
     // A transaction has kept nothing.
-    if (this.#early !== undefined && this.#early.take === undefined) {
+    if (this.#early && !this.#early.take) {
       this.recordLost("The connection was given up after its login");
     }
     this.#early = undefined;
@@ -101,7 +101,7 @@ function sendEarlyRead<R>(
   }
   if (operation.settings && endpoint.connector.appliesSettings !== true) return undefined;
   if (whyNoLonger(scope.client, endpoint, operation, undefined) !== undefined) return undefined;
-  if (onLogin !== undefined) {
+  if (onLogin) {
     onLogin(endpoint, connection);
     let take = (): void => {};
     const answer = new Promise<Answer<R>>((resolve) =>
@@ -110,7 +110,7 @@ function sendEarlyRead<R>(
     return { connection, answer, take };
   }
   const run = (): Promise<Answer<R>> => runOn<R>(endpoint, connection, operation);
-  return { connection, answer: trace === undefined ? run() : inTrace(trace, run) };
+  return { connection, answer: trace ? inTrace(trace, run) : run() };
 }
 
 /** Not where there is a doubt about the endpoint, such as an address that may still lead to a replaced primary. */
@@ -120,14 +120,14 @@ function mayBeginEarly(
   { bookmark, attempts }: Operation,
 ): boolean {
   return connection.runSteps !== undefined && circuit.phase === "closed" &&
-    replacement === undefined && bookmark === undefined && attempts === 1;
+    !replacement && !bookmark && attempts === 1;
 }
 
 /** By its text, not by the caller's word alone. With a bookmark, a replica's position has to be checked first. */
 function isPlainRead(operation: Operation): boolean {
   const { classification } = operation.plan;
   return isPureRead(classification) && classification.statements === 1 &&
-    operation.safety === "read" && operation.bookmark === undefined &&
-    !operation.isSecondCopy && operation.pinnedConnection === undefined &&
-    operation.batch === undefined;
+    operation.safety === "read" && !operation.bookmark &&
+    !operation.isSecondCopy && !operation.pinnedConnection &&
+    !operation.batch;
 }

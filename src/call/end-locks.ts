@@ -26,7 +26,7 @@ export function namesLock(text: string): boolean {
 
 /** Whether the call may take such a lock on a connection that it has for itself alone. */
 export function mayLock({ statement, pinnedConnection }: Operation): boolean {
-  return statement.classification.leavesState && pinnedConnection === undefined &&
+  return statement.classification.leavesState && !pinnedConnection &&
     namesLock(statement.text);
 }
 

@@ -17,9 +17,9 @@ export class GatedAttempt<R> extends Attempt<R> {
     timer.set(operation.now);
     void (operation.context?.(gate.pass) ?? gate.pass()).then((failure) => {
       if (this.isSettled) return;
-      if (failure !== undefined) return this.fail(failure);
+      if (failure) return this.fail(failure);
       const lease = (operation.native?.owner ?? pool).acquire(this, pool.clock.now());
-      if (lease !== undefined) this.granted(lease);
+      if (lease) this.granted(lease);
     });
   }
 }

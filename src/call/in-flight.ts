@@ -15,7 +15,7 @@ export interface RunningCall extends WatchedWork {
 /** A call begins. The statements of a transaction are not counted: the transaction itself is. */
 export function beginCall(client: CallClient, until: number): RunningCall | undefined {
   client.running++;
-  if (client.requestWatchdog === undefined) return undefined;
+  if (!client.requestWatchdog) return undefined;
   const presence: RunningCall = {
     until,
     counts: true,
@@ -31,7 +31,7 @@ export function beginCall(client: CallClient, until: number): RunningCall | unde
 /** The call ended. */
 export function endCall(client: CallClient, presence: RunningCall | undefined): void {
   if (presence?.counts === false) return;
-  if (presence !== undefined) client.requestWatchdog?.remove(presence);
+  if (presence) client.requestWatchdog?.remove(presence);
   client.running--;
   if (client.running === 0) client.onIdle?.();
 }

@@ -51,7 +51,7 @@ export function classifyAttempt(
   if (!(thrown instanceof Failure)) throw thrown;
   // Inside a transaction a procedure cannot commit halfway: an error then means that nothing was kept.
   const { pinnedConnection, plan, statement: { classification } } = operation;
-  const isInside = pinnedConnection?.lease !== undefined && pinnedConnection.commits !== true;
+  const isInside = pinnedConnection?.lease !== undefined && !pinnedConnection.commits;
   const isPostgres = endpoint.connector.dialect === "postgres";
   const hasBlock = operation.settings !== undefined && !operation.settings.spansTransactions;
   const isWhole = isInside || hasBlock || isPostgres &&

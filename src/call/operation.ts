@@ -25,7 +25,7 @@ export function runOn<R>(
   operation: Operation,
 ): Promise<Answer<R>> {
   const { statement, batch, pinnedConnection, transfer, plan } = operation;
-  if (pinnedConnection?.isOpening === true) return openSession(endpoint, connection);
+  if (pinnedConnection?.isOpening) return openSession(endpoint, connection);
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   const { connector } = endpoint;
   if (transfer && transfer.kind !== "copy" && !connector.streams && !connector.hasPortals) {
@@ -45,7 +45,7 @@ export function runOn<R>(
 function requestOf(operation: Operation, connection: Connection): RunRequest {
   const { batch, isScript } = operation;
   if (isScript) return { kind: "script", steps: [stepOf(operation, connection)] };
-  if (batch === undefined) return { kind: "statement", steps: [stepOf(operation, connection)] };
+  if (!batch) return { kind: "statement", steps: [stepOf(operation, connection)] };
   const options = runOptionsFor(operation);
   const steps = batch.statements.map(({ text, params }) => ({ text, params, options }));
   return { kind: "batch", steps, terms: batch.terms };
@@ -86,7 +86,7 @@ type Draft = { -readonly [Key in keyof RunOptions]: RunOptions[Key] };
 function runOptionsFor(operation: Operation, connection?: Connection): RunOptions {
   const { plan, safety, options, transfer, native } = operation;
   const { statements, queryType } = operation.statement.classification;
-  const protocol = transfer === undefined ? native?.protocol : undefined;
+  const protocol = transfer ? undefined : native?.protocol;
   // Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
   // drivers on their own, and what commits halfway, as a procedure may, would then run twice.
   const mayPrepare = statements === 1 && queryType !== "procedure";
@@ -96,8 +96,8 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
   if (options !== undefined) Object.assign(how, options);
   if (protocol !== undefined) how.protocol = protocol;
   else if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;
-  if (protocol !== undefined || transfer !== undefined) how.mayStay = false;
-  if (transfer !== undefined) {
+  if (protocol !== undefined || transfer) how.mayStay = false;
+  if (transfer) {
     how.transfer = transfer;
     // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
     how.prepare = transfer.kind !== "copy";
@@ -107,7 +107,7 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
   const settings = connection && native?.settingsOn
     ? native.settingsOn(connection)
     : operation.settings;
-  if (settings !== undefined) addSettings(how, operation, settings);
+  if (settings) addSettings(how, operation, settings);
   if (operation.isSecondCopy) how.readOnly = true;
   return how;
 }
@@ -120,7 +120,7 @@ function addSettings(
   const { control, classification: { statements, queryType, intent } } = plan;
   // The query that sets them takes a snapshot, after which the isolation level cannot be chosen.
   const setsMode = statements === 1 && control?.needsOther === "SET TRANSACTION";
-  if (setsMode || statements === 0 || control?.movesBoundary === true) return;
+  if (setsMode || statements === 0 || control?.movesBoundary) return;
   how.settings = settings;
   how.mayCommit = queryType === "procedure" || intent === "unknown";
   how.mayBeOld = false;
@@ -135,7 +135,7 @@ export function secretsOf({ statement: { params }, plan, batch, settings }: Oper
   const own = settings?.entries.filter(([name]) => name.includes("."));
   return {
     text: batch?.statements.map(({ text }) => text).join() ?? plan.text,
-    params: own === undefined ? params : [...params, ...own.map(([, value]) => value)],
+    params: own ? [...params, ...own.map(([, value]) => value)] : params,
   };
 }
 
@@ -148,7 +148,7 @@ function mayComeFromCache(
 ): boolean {
   const { mode, maxLagMs } = preference;
   return work === "read" && !mayWrite && mode !== "primary" && maxLagMs === undefined &&
-    bookmark === undefined && pinnedConnection === undefined;
+    !bookmark && !pinnedConnection;
 }
 
 /** Sends the statement as part of a pipeline. `false`: it needs the connection for itself, and nothing was sent. */
@@ -159,11 +159,11 @@ export function sendPipelined(
 ): boolean {
   const { lease } = pipeline;
   const { batch, bookmark, scope: { client: { hooks } } } = operation;
-  if (bookmark !== undefined && hooks.checksFirst?.(endpoint, lease, operation) === true) {
+  if (bookmark && hooks.checksFirst?.(endpoint, lease, operation) === true) {
     return false;
   }
   if (operation.settings && endpoint.connector.appliesSettings !== true) return false;
-  if (batch !== undefined) return batch.runPipelined?.(lease.connection, pipeline) === true;
+  if (batch) return batch.runPipelined?.(lease.connection, pipeline) === true;
   return send(lease.connection, requestOf(operation, lease.connection), pipeline);
 }
 

@@ -85,7 +85,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
   }
 
   stalled(): void {
-    if (this.#copy !== undefined) return;
+    if (this.#copy) return;
     const copy: SecondCopy = {
       waitsSince: this.waitsSince,
       granted: (lease) => this.#runCopy(copy, lease),
@@ -134,7 +134,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
   #cancelCopy(copy: SecondCopy): void {
     const { lease } = copy;
     this.#copy = undefined;
-    if (lease === undefined) return this.pool.forget(copy);
+    if (!lease) return this.pool.forget(copy);
     copy.limit = this.pool.clock.background(LOSER_MS, () => this.pool.destroy(lease, "overtaken"));
   }
 
@@ -142,8 +142,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     const { deadlineTimers } = this.operation.scope.client;
     const now = this.pool.clock.now();
     if (lost && this.#pipeline?.isCoalesced) noteBreak(this, lost, this.timer.ranMs(now));
-    if (lost !== undefined) this.recordLost(lost.message, lost);
-    if (this.#copy !== undefined) this.#cancelCopy(this.#copy);
+    if (lost) this.recordLost(lost.message, lost);
+    if (this.#copy) this.#cancelCopy(this.#copy);
     this.lane = "alone";
     this.#pipeline = undefined;
     this.lease = undefined;
@@ -171,16 +171,16 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   protected override settle(): void {
     super.settle();
-    if (this.#copy !== undefined) this.#cancelCopy(this.#copy);
+    if (this.#copy) this.#cancelCopy(this.#copy);
     if (this.lane === "slow") this.pool.bulkhead.leave(this);
   }
 
   protected override release(lease: Lease): void {
-    if (this.#pipeline === undefined) super.release(lease);
+    if (!this.#pipeline) super.release(lease);
   }
 
   protected override destroy(lease: Lease, because: CloseReason): void {
-    if (this.#pipeline === undefined) super.destroy(lease, because);
+    if (!this.#pipeline) super.destroy(lease, because);
     else this.#pipeline.leave(this, because);
   }
 }

@@ -100,7 +100,7 @@ export type InsideCall = Pick<
 /** Throws a `ClosedError`, `AbortedError`, `UsageError` or `ParameterError`; nothing was sent then. */
 export function prepareOperation(scope: CallScope, call: Call): Operation {
   const { client } = scope;
-  if (client.closed && call.pinnedConnection?.lease === undefined) {
+  if (client.closed && !call.pinnedConnection?.lease) {
     throw closedError(client);
   }
   if (call.signal?.aborted === true) {
@@ -109,12 +109,12 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
     });
   }
   // The parameters of a batch were counted for each of its statements.
-  if (call.batch === undefined) refuseTooMany(client, call.params.length);
+  if (!call.batch) refuseTooMany(client, call.params.length);
   const plan = call.batch?.plan ?? call.plan ?? planFor(client.plans, call.text, client.dialect);
   const statement = new CallStatement(call, plan);
   refuseTransactionControl(plan, call);
   refuseSessionState(plan, call);
-  if (call.settings !== undefined) client.hooks.refuseSettings?.(client, plan);
+  if (call.settings) client.hooks.refuseSettings?.(client, plan);
   const hasKeyInTransaction = call.pinnedConnection !== undefined &&
     call.hasIdempotencyKey === true;
   if (hasKeyInTransaction && commitsItself(client.dialect, call.text, statement.classification)) {
@@ -122,7 +122,7 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
   }
   const operation = new CallOperation(scope, call, plan, statement);
   // A transaction is one call, however many statements it has and however often it runs.
-  if (call.pinnedConnection === undefined) deposit(client.budget, operation.now);
+  if (!call.pinnedConnection) deposit(client.budget, operation.now);
   return operation;
 }
 
@@ -210,15 +210,13 @@ class CallOperation implements Operation {
     this.batch = call.batch;
     this.transfer = call.transfer;
     this.plan = plan;
-    this.work = isRead && call.onPrimary !== true ? "read" : "write";
+    this.work = isRead && !call.onPrimary ? "read" : "write";
     this.safety = isRead ? "read" : call.idempotent === true ? "idempotent" : "write";
     this.mayWrite = isRead && call.intent === undefined && call.idempotent !== true &&
       plan.classification.callsUnknown === true;
     const pinned = call.pinnedConnection;
-    this.mayOnlyRead = pinned === undefined
-      ? call.mayOnlyRead ??
-        (isRead || call.intent === undefined && plan.classification.feared === true)
-      : pinned.lease === undefined && pinned.writes !== true;
+    this.mayOnlyRead = pinned ? !pinned.lease && pinned.writes !== true : call.mayOnlyRead ??
+      (isRead || call.intent === undefined && plan.classification.feared === true);
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;
     this.now = client.runtime.clock.now();
@@ -231,7 +229,7 @@ class CallOperation implements Operation {
     this.trace = call.trace;
     this.pinnedConnection = pinned;
     this.breaks = call.breaks ?? pinned?.breaks;
-    this.options = call.native === undefined ? call.options : RAW;
+    this.options = call.native ? RAW : call.options;
     this.settings = call.settings;
     this.isolate = call.isolate;
     this.isScript = call.isScript === true;
@@ -247,9 +245,9 @@ class CallOperation implements Operation {
 
 /** The error of a new call of a closed client. */
 export function closedError({ deferredProblems }: CallClient): ClosedError | OptionError {
-  return deferredProblems === undefined
-    ? new ClosedError("The client was closed: create another one, or close it later")
-    : new OptionError(deferredProblems);
+  return deferredProblems
+    ? new OptionError(deferredProblems)
+    : new ClosedError("The client was closed: create another one, or close it later");
 }
 
 /** The error of a call that was still running when `close()` ended. */
@@ -278,11 +276,11 @@ const NONE: readonly string[] = [];
  * twice in a row, not twice at the same time.
  */
 function hedgeOf(client: CallClient, call: Call): HedgeStrategy | undefined {
-  if (call.pinnedConnection !== undefined || call.onPrimary === true || call.hedge === false) {
+  if (call.pinnedConnection || call.onPrimary || call.hedge === false) {
     return undefined;
   }
   // A read with a bookmark may wait for a replica to catch up: the time it takes says nothing about the endpoint.
-  if (call.bookmark !== undefined) return undefined;
+  if (call.bookmark) return undefined;
   return call.hedge ?? client.settings.hedge;
 }
 
@@ -291,8 +289,8 @@ function hedgeOf(client: CallClient, call: Call): HedgeStrategy | undefined {
  * after a BEGIN would commit one by one, or be undone when the connection is cleared for the next caller.
  */
 function refuseTransactionControl({ control, classification }: Plan, call: Call): void {
-  if (call.isControl === true || control === undefined) return;
-  if (call.pinnedConnection !== undefined) {
+  if (call.isControl || !control) return;
+  if (call.pinnedConnection) {
     if (!control.movesBoundary) return;
     throw new UsageError(
       "A transaction ends when its function returns (commit) or throws (rollback), not by a query: " +

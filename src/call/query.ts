@@ -53,7 +53,7 @@ export async function retryQuery(
   try {
     operation.endpoint ??= endpoint;
     const retry = retryOrThrow(thrown, operation);
-    if (retry !== undefined) await retry;
+    if (retry) await retry;
   } catch (error) {
     scope.client.hooks.ended?.(scope, operation);
     throw error;
@@ -67,7 +67,7 @@ async function run<R>(
   operation: Operation,
   isForCaller: boolean,
 ): Promise<Result<R>> {
-  const isCounted = operation.pinnedConnection === undefined;
+  const isCounted = !operation.pinnedConnection;
   const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
   try {
     for (let after: LastStep = "start";;) {
@@ -78,7 +78,7 @@ async function run<R>(
         else return succeed(await attemptOnce<R>(client, selected, operation), selected, operation);
       } catch (thrown) {
         const retry = retryOrThrow(thrown, operation);
-        if (retry !== undefined) await retry;
+        if (retry) await retry;
       }
     }
   } catch (error) {
@@ -109,7 +109,7 @@ function succeed<R>(answer: Answer<R>, chosen: HealthEndpoint, operation: Operat
  */
 function retryOrThrow(thrown: unknown, operation: Operation): Promise<void> | undefined {
   const { endpoint, scope: { client } } = operation;
-  if (endpoint === undefined) throw thrown;
+  if (!endpoint) throw thrown;
   if (client.hooks.skipsStaleReplica?.(client, endpoint, operation, thrown) === true) {
     return undefined;
   }
@@ -121,7 +121,7 @@ function retryOrThrow(thrown: unknown, operation: Operation): Promise<void> | un
     operation,
     () => toError(endpoint, operation, failed, "it could crash another server"),
   );
-  if (checked === undefined) return decideRetry(endpoint, operation, failed); // decide
+  if (!checked) return decideRetry(endpoint, operation, failed); // decide
   return checked.then(async () => {
     operation.now = client.runtime.clock.now();
     await decideRetry(endpoint, operation, failed);
@@ -140,7 +140,7 @@ function attemptOnce<R>(
 ): Promise<Answer<R>> {
   operation.attempts++;
   operation.endpoint = endpoint;
-  if (endpoint.pool.counts.fullPause !== undefined) passFullServer(endpoint, operation);
+  if (endpoint.pool.counts.fullPause) passFullServer(endpoint, operation);
   const isHedged = mayHedge(client, operation);
   if (isHedged ? hasHttp(client) : endpoint.connector.transport === "http") {
     operation.context ??= callerContext();

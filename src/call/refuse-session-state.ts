@@ -30,8 +30,8 @@ export function refuseSessionState(
   { refusal }: Plan,
   { pinnedConnection, isControl, batch }: StateCall,
 ): void {
-  if (refusal === undefined || isControl === true || batch !== undefined) return;
-  if (pinnedConnection === undefined) throw new UsageError(refusal);
+  if (refusal === undefined || isControl || batch) return;
+  if (!pinnedConnection) throw new UsageError(refusal);
 }
 
 /** Whether `refuseLeak` has to check. Most texts leave no state, and most connections go to the server itself. */
@@ -40,7 +40,7 @@ export function mayLeak(
   { statement, pinnedConnection }: Operation,
 ): boolean {
   return (statement.classification.leavesState || pinnedConnection?.uncommitted !== undefined) &&
-    pinnedConnection?.isOpening !== true &&
+    !pinnedConnection?.isOpening &&
     connection.processId === undefined && "processId" in connection;
 }
 
@@ -57,7 +57,7 @@ export async function refuseLeak(
   const left = plans.map((one) => isStandard ? one.left : one.leftIfEscaped ?? one.left).find(
     Boolean,
   );
-  if (left === undefined) return;
+  if (!left) return;
   const lending = await lendingFor(endpoint, connection, operation);
   if (lending !== "kept") throw leakFailure(endpoint, lending, left);
 }

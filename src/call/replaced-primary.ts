@@ -26,7 +26,7 @@ export function isOnReplaced(
   { connection, boundAt }: Lease,
   now: number,
 ): boolean {
-  if (replacement === undefined) return false;
+  if (!replacement) return false;
   // A read-only transaction has its snapshot, and so has a read that began before a switchover.
   const keepsSnapshot = pinnedConnection === undefined
     ? replacement.isPlanned && safety === "read" && now < Infinity

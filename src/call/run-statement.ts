@@ -27,9 +27,9 @@ export function runStatement<R>(
   operation: Operation,
   start: StatementStart,
 ): Promise<Answer<R>> {
-  return operation.context === undefined
-    ? runChecked<R>(endpoint, lease, operation, start)
-    : operation.context((runChecked<R>).bind(undefined, endpoint, lease, operation, start));
+  return operation.context
+    ? operation.context((runChecked<R>).bind(undefined, endpoint, lease, operation, start))
+    : runChecked<R>(endpoint, lease, operation, start);
 }
 
 function runChecked<R>(
@@ -39,13 +39,13 @@ function runChecked<R>(
   start: StatementStart,
 ): Promise<Answer<R>> {
   // The endpoint was added after the call had been checked.
-  if (operation.settings !== undefined && endpoint.connector.appliesSettings !== true) {
+  if (operation.settings && endpoint.connector.appliesSettings !== true) {
     return Promise.reject(
       clientFailure("NO_SETTINGS", "This endpoint cannot apply a session's settings"),
     );
   }
   const ready = operation.native?.onSent?.(endpoint, lease);
-  if (ready !== undefined) return ready.then(() => runChecked(endpoint, lease, operation, start));
+  if (ready) return ready.then(() => runChecked(endpoint, lease, operation, start));
   if (mayLeak(lease.connection, operation)) {
     const refuse = operation.native?.refuseLeak ?? refuseLeak;
     return refuse(endpoint, lease.connection, operation).then(() => {
@@ -63,9 +63,9 @@ function runTraced<R>(
   start: StatementStart,
 ): Promise<Answer<R>> {
   const { trace } = operation;
-  const answer = trace === undefined
-    ? runWhenReady<R>(endpoint, lease, operation, start)
-    : inTrace(trace, () => runWhenReady<R>(endpoint, lease, operation, start));
+  const answer = trace
+    ? inTrace(trace, () => runWhenReady<R>(endpoint, lease, operation, start))
+    : runWhenReady<R>(endpoint, lease, operation, start);
   if (!mayLock(operation)) return answer;
   // oxlint-disable-next-line typescript/no-misused-promises -- `finally` waits for the promise, although its type omits that
   return answer.finally(() => endLocks(operation.scope, endpoint, lease.connection));
@@ -81,7 +81,7 @@ function runWhenReady<R>(
   const { connection } = lease;
   if (operation.checksRoleOf === endpoint) {
     connection.positionCheck = roleQuestion(client, endpoint);
-  } else if (operation.bookmark === undefined) return runOn<R>(endpoint, connection, operation);
+  } else if (!operation.bookmark) return runOn<R>(endpoint, connection, operation);
   const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
   const run = (): Promise<Answer<R>> => {
     const answer = runOn<R>(endpoint, connection, operation);
@@ -89,7 +89,7 @@ function runWhenReady<R>(
     if (connection.isPooled === true) connection.positionCheck = undefined;
     return answer;
   };
-  if (ready === undefined) return run();
+  if (!ready) return run();
   return ready.then(() => {
     start.begins();
     return run();

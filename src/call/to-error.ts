@@ -62,7 +62,7 @@ export function toError(
 ): HoldfastError {
   const { outcome: { kind, executed, retryAfterMs }, failure } = failed;
   const reported = failed.earlier ?? failure;
-  if (reported !== undefined) operation.native?.onFailure?.(reported);
+  if (reported) operation.native?.onFailure?.(reported);
   const last = describeAttempt(endpoint, operation, failed);
   const plain: ErrorFacts = {
     executed: executedAfterAll(operation, executed),
@@ -73,7 +73,7 @@ export function toError(
     ...detailsOfFailure(reported, secretsOf(operation)),
   };
   const facts: ErrorFacts = { ...plain, cause: underlyingCause(operation, last, plain) };
-  if (failure !== undefined && isOtherRequestIo(failure)) {
+  if (failure && isOtherRequestIo(failure)) {
     return new UsageError(OTHER_REQUEST, facts);
   }
   if (facts.executed === "unknown" && operation.safety === "write" && kind !== "aborted") {
@@ -91,7 +91,7 @@ function describeAttempt(
   failed: ClassifiedFailure,
 ): LastAttempt {
   const { outcome, failure } = failed;
-  const message = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
+  const message = failure ? redact(failure, secretsOf(operation)) : failed.message;
   const at = outcome.executed === "no" && outcome.kind !== "readOnly" ? atAddress(endpoint) : "";
   const attempt = operation.attempts > 1 ? ` (attempt ${operation.attempts})` : "";
   return {
@@ -126,8 +126,8 @@ function ambiguousWriteError(
 ): HoldfastError {
   // The database answered this attempt with an error: it becomes the cause, with its constraint and report.
   const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
-    outcome.executed === "unknown" && operation.pinnedConnection === undefined &&
-    operation.batch === undefined;
+    outcome.executed === "unknown" && !operation.pinnedConnection &&
+    !operation.batch;
   const cause = isAnswer && facts.cause === undefined ? queryError(facts) : facts.cause;
   const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
   return new AmbiguousWriteError(worded(`${message} ${where}, ${more}`), { ...facts, cause });
@@ -188,10 +188,10 @@ function errorOfKind(
 
 function exhaustedMessage({ failure, earlier, message }: LastAttempt): string {
   const text = `${message.replace(/\.$/, "")}; the statement did not run`;
-  if (failure !== undefined && poolerRefusal(failure) === "quota") {
+  if (failure && poolerRefusal(failure) === "quota") {
     return `${text}. Hyperdrive's daily quota of queries is used up: wait until it renews, or upgrade the plan`;
   }
-  const isOwnPool = earlier === undefined && failure?.code !== REQUEST_LIMIT;
+  const isOwnPool = !earlier && failure?.code !== REQUEST_LIMIT;
   return isOwnPool ? `${text}. Allow more connections (pool.max), or send less at once` : text;
 }
 
@@ -201,7 +201,7 @@ function deadlineMessage(
 ): string {
   if (outcome.executed !== "no") return `${message} ${where}. ${MORE_TIME}`;
   const timeoutMs = Math.round(operation.timeoutMs);
-  const usage = failure === undefined ? ` (${message})` : "";
+  const usage = failure ? "" : ` (${message})`;
   return `The deadline of ${timeoutMs} ms passed while the call waited for a connection ${where}${usage}`;
 }
 
@@ -211,7 +211,7 @@ function executedAfterAll(operation: Operation, last: Executed): Executed {
   // Outside a transaction a read commits what it writes through a view.
   const commits = safety === "write" || operation.mayCommit ||
     safety === "read" && pinnedConnection?.commits === true;
-  if (pinnedConnection !== undefined && !commits) return "no";
+  if (pinnedConnection && !commits) return "no";
   return last === "no" && operation.mayHaveRun ? "unknown" : last;
 }
 
@@ -253,7 +253,7 @@ export function noEndpointError(
   const wanted = wantedBy(operation);
   // An endpoint of unknown role that fails may be the one that is needed: the topology is not what is wrong.
   const unasked = among.find((one) => one.member.role === "unknown" && lastErrorOf(one));
-  if (unasked !== undefined) {
+  if (unasked) {
     const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${lastErrorOf(unasked)?.message}`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
@@ -274,7 +274,7 @@ function adviceFor(members: readonly Member[], { work, preference }: Operation):
   const reader = members.find(({ endpoint, said: lastReport }) =>
     endpoint.access === "readOnly" && lastReport?.report.role === "primary"
   );
-  if (reader !== undefined) {
+  if (reader) {
     return `. Endpoint "${reader.endpoint.id}" leads to a primary, but is declared readOnly: check the addresses`;
   }
   return `. Add the primary's address${

@@ -19,9 +19,9 @@ export function toResult<R>(
   operation: Operation,
   answer: Answer<R>,
 ): Result<R> {
-  if (answer.warning !== undefined) {
+  if (answer.warning) {
     const outcome = judgeAnswer(answer);
-    if (outcome !== undefined) throw new LocalFailure(outcome, answer.warning.message);
+    if (outcome) throw new LocalFailure(outcome, answer.warning.message);
   }
   // After a failover this shows whether the new primary lacks writes (`topology/rules/history.ts`).
   if (operation.work === "write" && answer.rowsAffected > 0 && answer.command !== "SELECT") {
@@ -95,7 +95,7 @@ function mayHaveWritten(
   { member: { role, load, said: lastReport }, lastToldRole }: HealthEndpoint,
   { plan: { classification: { intent } }, mayOnlyRead, pinnedConnection }: Operation,
 ): boolean {
-  if (role === "replica" || (mayOnlyRead && pinnedConnection !== undefined)) return false;
+  if (role === "replica" || (mayOnlyRead && pinnedConnection)) return false;
   if (load.committedAt !== undefined) return true;
   if (intent === "read" || mayOnlyRead) {
     return (lastReport?.report.role ?? lastToldRole) === "primary";

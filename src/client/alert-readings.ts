@@ -59,8 +59,8 @@ export function evidenceFor(
 }
 
 function mayBeSecondPrimary({ member, mayBeOutdated, downSince }: EndpointState): boolean {
-  return member.said === undefined && member.absence === undefined && downSince === undefined &&
-    (mayBeOutdated === true || member.role === "outdated" || member.role === "unknown");
+  return !member.said && !member.absence && downSince === undefined &&
+    (mayBeOutdated || member.role === "outdated" || member.role === "unknown");
 }
 
 /** For how long the rule's metric has been above its threshold, where findings have a date. That needs no earlier check. */

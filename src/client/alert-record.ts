@@ -43,7 +43,7 @@ export function recordAlerts(
   firedBefore: readonly string[],
 ): void {
   const { sharedState, alerting, settings } = client;
-  if (sharedState?.cached === undefined || !isStoreWell(sharedState)) return;
+  if (!sharedState?.cached || !isStoreWell(sharedState)) return;
   const own = ownFiring(alerting);
   const outages = sharedFiring(client).map(({ rule }) => rule);
   const metrics = readMetrics(client, stats);
@@ -59,7 +59,7 @@ export function recordAlerts(
       const isDue = (last: SentAlert | undefined): boolean =>
         last?.phase === "firing"
           ? (hasChanged || mayRepeat) && RENEWED.includes(of) && last.agoMs >= RENEW_MS
-          : hasChanged || mayRepeat || last === undefined;
+          : hasChanged || mayRepeat || !last;
       claimIfDue(client, { change, isDue }, [STATISTICS]);
     } else if (hasChanged) claimFinding(client, change, [STATISTICS]);
     else if (isFresh(sharedState, alerting.checkedAt) && isAbandoned(client, rule)) {

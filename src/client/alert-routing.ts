@@ -30,7 +30,7 @@ export function raise(
   const { claims, inhibited, sinks } = client.alerting;
   const name = nameOf(change);
   emit(client, change);
-  if (claims === undefined || OF_ONE_PROCESS.includes(of)) return deliver(client, change);
+  if (!claims || OF_ONE_PROCESS.includes(of)) return deliver(client, change);
   const isRecorded = sharedFiring(client).some((one) => nameOf(one) === name);
   if (change.phase === "resolved") {
     if (inhibited.delete(name) || isRecorded) return;
@@ -42,7 +42,7 @@ export function raise(
 function wasSent(client: ClientState, change: AlertChange, sink: Recipient): boolean {
   const rule = client.settings.alerts.rules.find(({ name }) => name === change.rule);
   const sent = lastClaim(client, change, sink);
-  if (rule === undefined || change.phase !== "firing" || sent?.phase !== "firing") return false;
+  if (!rule || change.phase !== "firing" || sent?.phase !== "firing") return false;
   return sent.agoMs <= (alarmingMs(client, rule) ?? -Infinity);
 }
 
@@ -83,7 +83,7 @@ export function shareAlerts(client: ClientState, sharedState: SharedState): void
   alerting.claims = new AlertDelivery<SharedAlert>(async (alert) => {
     const change = await claimDelivery(client, sharedState, alert);
     const { delivery } = alert.recipient;
-    if (change === undefined || delivery === undefined) return;
+    if (!change || !delivery) return;
     if (alert.after !== undefined) emit(client, change);
     delivery.take(change);
   }, runtime.clock);

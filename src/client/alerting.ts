@@ -17,7 +17,7 @@ import { readStats } from "./statistics.ts";
 export function startAlerting(client: ClientState): void {
   const { sharedState, settings, runtime } = client;
   if (settings.alerts.rules.length === 0) return;
-  if (sharedState !== undefined) shareAlerts(client, sharedState);
+  if (sharedState) shareAlerts(client, sharedState);
   if (runtime.background) schedule(client);
 }
 

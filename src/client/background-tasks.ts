@@ -44,7 +44,7 @@ export function startForEndpoint(client: ClientState, endpoint: EndpointState): 
 /** Opens the pool's minimum of connections, if the runtime may open any between requests. */
 function warm(client: ClientState, endpoint: EndpointState): void {
   // Of several hosts, the one in use is not known yet (`host-events.ts`).
-  if (!client.runtime.background || endpoint.member.endpoint.host !== undefined) return;
+  if (!client.runtime.background || endpoint.member.endpoint.host) return;
   const delayMs = coldStartWaitMs(client);
   const open = (): void => {
     // The first health check leaves a connection, and opens the rest of the minimum.

@@ -30,7 +30,7 @@ const CALL_HOOKS: CallHooks = {
   reroute,
   ended(scope, { ticket, now }) {
     const { client } = scope;
-    if (ticket !== undefined) returnTicket(client as FailoverClient, ticket, "answered");
+    if (ticket) returnTicket(client as FailoverClient, ticket, "answered");
     probeAfterCall(scope, now);
   },
 };

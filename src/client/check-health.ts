@@ -45,7 +45,7 @@ export async function checkHealth(
       startBackgroundTasks(client);
       keep(inCallerScope(client, (scope) => task(scope, resolve)).catch(reject));
     });
-  if (client.sharedState !== undefined && !client.closed) {
+  if (client.sharedState && !client.closed) {
     await untilAnswer((scope, answer) => readStore(scope, question, answer));
   }
   const all = [...client.endpoints.values()];
@@ -93,7 +93,7 @@ async function check(
   const isKnown = [...client.endpoints.values()].some((one) => mayBePrimary(one) && isRecent(one));
   // Until its check ends, such an endpoint would be shown as healthy.
   const unknown = due.filter((one) =>
-    question !== "readiness" && !isRecent(one) && one.suspicion === undefined &&
+    question !== "readiness" && !isRecent(one) && !one.suspicion &&
     one.circuit.phase === "closed"
   );
   let resolve: (contest: unknown) => void;
@@ -126,7 +126,7 @@ function lacksRecentLag(
   { sharedState, runtime }: ClientState,
   { member, shared }: EndpointState,
 ): boolean {
-  if (sharedState?.cached === undefined || member.role === "primary") return false;
+  if (!sharedState?.cached || member.role === "primary") return false;
   return hasStopped(member.load) || runtime.clock.now() - shared.lagAt >= STOPPED_AFTER_MS;
 }
 
@@ -158,5 +158,5 @@ function mayBePrimary({ member: { role } }: EndpointState): boolean {
 function canServeWrites(endpoint: EndpointState): boolean {
   const { member, circuit, health } = endpoint;
   return member.role === "primary" && circuit.phase === "closed" && health.state !== "down" &&
-    blockingError(endpoint) === undefined;
+    !blockingError(endpoint);
 }

@@ -68,7 +68,7 @@ export function watchPool(
       // A connection that was opened for a probe or a failover is not timed here: the probe has
       // recorded its connect time.
       if (
-        endpoint !== undefined && because !== "a probe left it" && because !== "a failover left it"
+        endpoint && because !== "a probe left it" && because !== "a failover left it"
       ) {
         noteConnect(client, endpoint, askedAt);
       }
@@ -84,7 +84,7 @@ export function watchPool(
       // A failed login says nothing about the open connections, so the callers go on waiting for
       // one. Those that wait for long start a probe themselves.
       const endpoint = client.endpoints.get(id);
-      if (endpoint === undefined || !isAboutServer(failure, endpoint.connector.dialect)) return;
+      if (!endpoint || !isAboutServer(failure, endpoint.connector.dialect)) return;
       void isAlive().then((answers) => {
         if (!answers) giveUp();
       });

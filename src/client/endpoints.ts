@@ -139,7 +139,7 @@ export function addEndpoint(
 ): readonly EndpointState[] {
   const members = splitHosts(config, isAlone).map((one) => addMember(client, one));
   const [first] = members;
-  if (first?.member.endpoint.host !== undefined) watchHosts(client, config.endpoint.id, first);
+  if (first?.member.endpoint.host) watchHosts(client, config.endpoint.id, first);
   return members;
 }
 
@@ -149,9 +149,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
   const member: Member = {
     endpoint: declared,
     // That one of several hosts is the primary does not say which.
-    role: declared.host !== undefined && declared.role === "primary"
-      ? "unknown"
-      : declared.role ?? "unknown",
+    role: declared.host && declared.role === "primary" ? "unknown" : declared.role ?? "unknown",
     generation: undefined,
     system: undefined,
     timeline: undefined,
@@ -184,7 +182,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
       },
       watchPool(client, declared.id, (connection, askedAt) => {
         const own = client.endpoints.get(declared.id);
-        if (own !== undefined) handleHandshake(client.scope, own, connection, askedAt);
+        if (own) handleHandshake(client.scope, own, connection, askedAt);
       }, () => isAlive(client.scope, endpoint)),
     ),
     member,
@@ -248,7 +246,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     missedBookmark: undefined,
     rejoinStatus: undefined,
   };
-  if (client.unrefsIdle === true) endpoint.pool.unrefIdle();
+  if (client.unrefsIdle) endpoint.pool.unrefIdle();
 
   client.endpoints.set(endpoint.id, endpoint);
   updateTopology(client, { type: "added", member });
@@ -260,7 +258,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
 /** Raises the connection limit of all endpoints, also later ones, for which the application set none. */
 export function raiseDefaultPoolMax(client: ClientState, max: number): void {
   const { pool: settings } = client.settings;
-  if (settings.isMaxDefault !== true || max <= (client.raisedPoolMax ?? settings.max)) return;
+  if (!settings.isMaxDefault || max <= (client.raisedPoolMax ?? settings.max)) return;
   client.raisedPoolMax = max;
   for (const endpoint of client.endpoints.values()) {
     if (!endpoint.pool.limits.isMaxDefault) continue;
@@ -332,7 +330,7 @@ export async function closeClient(
 
 /** Waits until no call is under way. It polls where requests cannot share a promise. */
 async function whenIdle(client: ClientState): Promise<void> {
-  if (client.requestWatchdog === undefined) {
+  if (!client.requestWatchdog) {
     return new Promise((resolve) => client.onIdle = resolve);
   }
   while (client.running > 0 && !client.over) await wait(client, undefined, POLL_MS);

@@ -37,7 +37,7 @@ export function watchFaults(client: ClientState): void {
   };
   client.checkFaults = check;
   client.bus.on("*", (event) => {
-    if (sharedState?.isApplying === true) return;
+    if (sharedState?.isApplying) return;
     if (event.type === "history") warn(client, event.because);
     if (event.type === "role" && event.from === "replica" && event.to === "primary") {
       warn(client, `endpoint "${event.endpoint}" is now the primary`);

@@ -29,7 +29,7 @@ export function firingAlerts(client: ClientState, stats: Stats): readonly string
     const { name, clearForMs = ALERT_RULE_NUMBERS.clearForMs } = rule;
     const ownAgeMs = own.includes(name) ? uncheckedMs : Infinity;
     if (ownAgeMs <= intervalMs + clearForMs || outages.includes(name)) return true;
-    if (client.sharedState !== undefined && firesWithoutCheck(client, rule, metrics)) return true;
+    if (client.sharedState && firesWithoutCheck(client, rule, metrics)) return true;
     const ageMs = Math.min(ownAgeMs, recordedMs(client, rule));
     if (ageMs === Infinity) return false;
     const value = evidenceFor(client, metrics, rule.of);
@@ -47,6 +47,6 @@ function firesWithoutCheck(client: ClientState, rule: AlertRule, metrics: AlertM
 function recordedMs(client: ClientState, { name, threshold }: AlertRule): number {
   const claim = lastClaim(client, { rule: name, threshold }, STATISTICS);
   const cached = client.sharedState?.cached;
-  if (cached === undefined || claim?.phase !== "firing") return Infinity;
+  if (!cached || claim?.phase !== "firing") return Infinity;
   return claim.agoMs + client.runtime.clock.now() - cached.takenAt;
 }

@@ -38,7 +38,7 @@ export class Heartbeat implements CriticalSections {
   }
 
   ifInside(task: () => void): void {
-    if (this.#arriving !== undefined) return void this.#arriving.push(task);
+    if (this.#arriving) return void this.#arriving.push(task);
     const tasks = [task];
     this.#arriving = tasks;
     void Promise.resolve().then(() => this.#arriving = undefined);

@@ -46,7 +46,7 @@ export function watchHosts(client: ClientState, id: string, first: EndpointState
   const stop = client.bus.on("*", (event) => {
     if (!("from" in event) && event.type !== "endpoint") return;
     const used = hostInUse(hostsOf(client, id));
-    if (used === undefined) return stop();
+    if (!used) return stop();
     // Hosts are removed one by one, which is no change of the endpoint's role.
     if (used.member.draining || client.closed) return;
     const [was, host] = [shown, used.member.endpoint.host?.name];

@@ -48,7 +48,7 @@ export class KnownRequests implements ScopeList {
   /** The scope of the running request, if it has one. */
   find(context?: object): RequestScope | undefined {
     const known = context ? this.#byContext.get(context) : undefined;
-    if (known?.isCurrent === true) return known;
+    if (known?.isCurrent) return known;
     this.#expire();
     // A scope that has another context is of another request.
     return this.#recent.find(({ scope }) =>
@@ -74,7 +74,7 @@ export class KnownRequests implements ScopeList {
     const { clock } = this.#client.runtime;
     const index = this.#recent.findIndex((entry) => entry.scope === scope);
     const [before] = index < 0 ? [] : this.#recent.splice(index, 1);
-    if (before === undefined) this.#makeRoom();
+    if (!before) this.#makeRoom();
     this.#recent.unshift({ scope, seenAt: clock.now(), isLong: before?.isLong === true });
     scope.heartbeat?.schedule();
   }
@@ -84,7 +84,7 @@ export class KnownRequests implements ScopeList {
     const seenAt = this.#client.runtime.clock.now();
     this.#expire();
     const entry = this.#recent.find((one) => one.scope === scope);
-    if (entry !== undefined) {
+    if (entry) {
       this.#beatenUpTo = entry.seenAt;
       entry.seenAt = seenAt;
       entry.isLong ||= this.#longCount < MAX_LONG;

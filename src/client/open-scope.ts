@@ -111,12 +111,12 @@ class SessionRequests extends AnyRequest {
   }
 
   override find(): RequestScope | undefined {
-    return this.#last?.isCurrent === true ? this.#last : super.find();
+    return this.#last?.isCurrent ? this.#last : super.find();
   }
 
   override current(): RequestScope {
     const last = this.#last;
-    if (last === undefined || !this.isBound) {
+    if (!last || !this.isBound) {
       const isKnown = last?.isCurrent === true && this.client.runtime.here !== undefined;
       if (isKnown) return last;
       this.#last = super.current();

@@ -55,7 +55,7 @@ export class ProcessScope implements IoScope, ScopeSource {
     const { suspension } = this.client;
     suspension?.keep(work);
     // The scope without a parent is that of the background tasks, which run in no request.
-    if (this.parent !== undefined) suspension?.awaitClosing(this.#waitUntil);
+    if (this.parent) suspension?.awaitClosing(this.#waitUntil);
   }
 
   detach(work: (scope: this) => Promise<void>): void {

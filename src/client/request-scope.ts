@@ -77,7 +77,7 @@ export class RequestScope implements IoScope {
 
   poolOf(endpoint: EndpointState): Pool {
     let pool = this.#pools.get(endpoint);
-    if (pool === undefined) {
+    if (!pool) {
       pool = this.#open(endpoint);
       this.#pools.set(endpoint, pool);
     }
@@ -119,7 +119,7 @@ export class RequestScope implements IoScope {
   async settle(timeoutMs: number): Promise<void> {
     const { clock } = this.client.runtime;
     const limitAt = clock.now() + timeoutMs;
-    if (this.subscriptions !== undefined) await this.subscriptions.close();
+    if (this.subscriptions) await this.subscriptions.close();
     while (this.#isBusy && !this.over && clock.now() < limitAt) {
       await wait(this, undefined, POLL_MS);
     }

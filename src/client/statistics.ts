@@ -58,7 +58,7 @@ function percentilesOf(
 function rowOf(client: ClientState, used: EndpointState, now: number): EndpointStats {
   const own = endpointStats(client, used, now);
   const { host } = used.member.endpoint;
-  if (host === undefined) return own;
+  if (!host) return own;
   const { id, access } = host.of;
   const hosts = hostsOf(client, id).map((one) => endpointStats(client, one, now));
   return { ...withAllHosts(own, hosts), id, access, role: shownRole(used), host: host.name };

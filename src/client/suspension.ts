@@ -59,7 +59,7 @@ class IdleSuspension implements Suspension {
     this.#client = client;
     this.idleMs = Math.min(client.settings.pool.idleTimeoutMs || Infinity, MAX_IDLE_MS);
     client.cancels.add(() => {
-      if (this.#holder !== undefined) this.#checkIn(0);
+      if (this.#holder) this.#checkIn(0);
     });
   }
 
@@ -83,7 +83,7 @@ class IdleSuspension implements Suspension {
     const wasPaused = this.isPaused;
     this.#pausedAt = undefined;
     const isNew = this.#takeOver(waitUntil, now);
-    if (this.#holder !== undefined && (isNew || wasPaused)) this.#checkIn(this.#pauseAt - now);
+    if (this.#holder && (isNew || wasPaused)) this.#checkIn(this.#pauseAt - now);
     if (!wasPaused) return;
     planProbes(client);
     for (const { pool } of client.endpoints.values()) pool.ended();
@@ -96,7 +96,7 @@ class IdleSuspension implements Suspension {
   }
 
   awaitClosing(waitUntil: WaitUntil | undefined): void {
-    if (!this.isPaused || this.#holder !== undefined) return;
+    if (!this.isPaused || this.#holder) return;
     const now = this.#client.runtime.clock.now();
     if (!this.#takeOver(waitUntil, now)) return;
     this.#pausedAt = now;
@@ -116,7 +116,7 @@ class IdleSuspension implements Suspension {
     const before = this.#holder;
     const deadlineAt = now + (leftMs ?? ASSUMED_DURATION_MS);
     const isDeadlineKnown = leftMs !== undefined;
-    const lastsLonger = before?.isDeadlineKnown !== true ||
+    const lastsLonger = !before?.isDeadlineKnown ||
       (isDeadlineKnown && deadlineAt > before.deadlineAt + SAME_DEADLINE_MS);
     // Over HTTP there is no connection to wait for.
     if (!lastsLonger || ![...endpoints.values()].some(({ pool }) => pool.keeps)) return false;
@@ -161,7 +161,7 @@ class IdleSuspension implements Suspension {
   #check(): void {
     const client = this.#client;
     const holder = this.#holder;
-    if (holder === undefined) return;
+    if (!holder) return;
     const now = client.runtime.clock.now();
     if (this.#pausedAt === undefined) {
       if (this.#isBusy) this.#usedAt = now;

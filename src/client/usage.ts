@@ -56,7 +56,7 @@ export function beginUsage(client: ClientState): Usage {
 /** Records that the application asks about health. Checks that have paused go on at once. */
 export function noteWatched(client: ClientState): void {
   const { usage, runtime } = client;
-  if (usage === undefined) return;
+  if (!usage) return;
   const wasWatched = usage.isWatched();
   usage.watchedAt = runtime.clock.now();
   if (!wasWatched) planProbes(client);

@@ -77,7 +77,7 @@ export class Bookmarks {
     });
     this.#given = handed;
     this.#handed = handed;
-    if (handed === undefined) return;
+    if (!handed) return;
     const isSigned = handed.signature !== undefined;
     if (isSigned !== (this.#signers.length > 0)) {
       throw new BookmarkError(isSigned ? NO_SECRET : NOT_SIGNED);
@@ -89,8 +89,8 @@ export class Bookmarks {
 
   /** Takes the caller's bookmark of a session that has made no call. `false`: these have another one already. */
   adopt(other: Bookmarks): boolean {
-    if (other.#given === undefined || other.#given.text === this.#issued) return true;
-    if (this.#given === undefined) {
+    if (!other.#given || other.#given.text === this.#issued) return true;
+    if (!this.#given) {
       this.#given = other.#given;
       this.#handed = other.#given;
     }
@@ -99,7 +99,7 @@ export class Bookmarks {
 
   /** From now on the caller's bookmark is dropped if it is invalid, and fails no call. */
   ignoreIfInvalid(): void {
-    if (this.#given !== undefined) this.#given.isOptional = true;
+    if (this.#given) this.#given.isOptional = true;
   }
 
   /** Whether the caller gave a bookmark. */
@@ -120,7 +120,7 @@ export class Bookmarks {
 
   /** Whether the caller's bookmark is checked. */
   get isReady(): boolean {
-    return this.#handed === undefined;
+    return !this.#handed;
   }
 
   /**
@@ -130,7 +130,7 @@ export class Bookmarks {
    */
   async ready(mayDefer = false): Promise<void> {
     const handed = this.#handed;
-    if (handed === undefined) return;
+    if (!handed) return;
     const { says, text, signature = "", isOptional } = handed;
     const scope = this.#source.current();
     try {
@@ -191,7 +191,7 @@ export class Bookmarks {
     const text = writeBookmark(bookmark);
     this.#issued = text;
     const [signer] = this.#signers;
-    return signer === undefined ? text : `${text}.${await signer.sign(text)}`;
+    return signer ? `${text}.${await signer.sign(text)}` : text;
   }
 
   /** Whether the primary has the session's writes, and those of the caller's bookmark. */

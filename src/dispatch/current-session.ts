@@ -67,7 +67,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   }
 
   runAs<T>(session: S | undefined, work: () => T): T {
-    if (this.#local === undefined || !(hasIdentity(session) || hasIdentity(this.get()))) {
+    if (!this.#local || !(hasIdentity(session) || hasIdentity(this.get()))) {
       return work();
     }
     return this.#local.run({ session: session?.withoutSignal() }, work);
@@ -95,7 +95,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
    */
   run<T>(session: S | undefined, work: () => T, isAwaited = false): T {
     this.#local ??= this.#runtime.asyncLocal?.();
-    if (this.#local === undefined) throw new UsageError(NO_STORAGE);
+    if (!this.#local) throw new UsageError(NO_STORAGE);
     if (session !== undefined) this.checkRuntime(session);
     const frame: Frame<S> = { session, phase: "calling" };
     const result = this.#local.run(frame, work);

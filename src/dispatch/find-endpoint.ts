@@ -13,7 +13,7 @@ import { show } from "../ports/inspector.ts";
 /** The endpoint with this id; of several hosts, the one in use. Throws a `UsageError` that names the known ones. */
 export function endpointOf(client: ClientState, id: string): EndpointState {
   const endpoint = hostInUse(hostsOf(client, id));
-  if (endpoint !== undefined) return endpoint;
+  if (endpoint) return endpoint;
   const known = [...new Set([...client.endpoints.keys()].map(declaredId))].join(", ");
   throw new UsageError(`There is no endpoint with the id ${show(id)}; endpoints: ${known}`);
 }

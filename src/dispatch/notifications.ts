@@ -76,10 +76,10 @@ export class Notifications implements AsyncIterableIterator<Notification> {
   #answer(): void {
     while (this.#asking.length > 0) {
       const value = this.#waiting.shift();
-      if (value === undefined && !this.#hasEnded) return;
+      if (!value && !this.#hasEnded) return;
       const asked = this.#asking.shift();
-      if (value !== undefined) asked?.resolve({ done: false, value });
-      else if (this.#error === undefined) asked?.resolve({ done: true, value });
+      if (value) asked?.resolve({ done: false, value });
+      else if (!this.#error) asked?.resolve({ done: true, value });
       else {
         asked?.reject(this.#error);
         this.#error = undefined;

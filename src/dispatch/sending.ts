@@ -57,13 +57,13 @@ export function sendTransaction<T>(
   const { token } = asked;
   const describe = () => togetherOf(scope.client, "transaction");
   return traced(scope.client, describe, (trace) => {
-    const call = trace === undefined ? asked : { ...asked, trace };
+    const call = trace ? { ...asked, trace } : asked;
     return forCallerOf(
       work,
       (inside) =>
-        token === undefined
-          ? required(has, "transactions").runTransaction(scope, call, inside)
-          : required(has, "exactlyOnce").runFunctionOnce(scope, call, token, inside),
+        token
+          ? required(has, "exactlyOnce").runFunctionOnce(scope, call, token, inside)
+          : required(has, "transactions").runTransaction(scope, call, inside),
     );
   });
 }
@@ -78,10 +78,10 @@ export function sendBatch(
   const describe = () => togetherOf(scope.client, "batch", texts);
   const { token } = asked;
   return traced(scope.client, describe, (trace) => {
-    const call = trace === undefined ? asked : { ...asked, trace };
+    const call = trace ? { ...asked, trace } : asked;
     // As for a single write, the option for all writes leaves an idempotent one without a key.
     return forCaller(
-      token === undefined || !token.explicit && call.idempotent === true
+      !token || !token.explicit && call.idempotent === true
         ? required(has, "transactions").runBatch(scope, texts, call)
         : required(has, "exactlyOnce").runBatchOnce(scope, texts, { ...call, token }),
     );

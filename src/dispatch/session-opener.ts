@@ -33,7 +33,7 @@ export class SessionOpener<S extends ScopedSession<S> & BookmarkSource> {
     const { waitUntil, context, handed, ...given } = readSession(options);
     const defaults = sessionTerms(this.#has, given, this.#scoped.get()?.defaults);
     const source = sourceOfSession(this.#root.source, waitUntil, context, isBound);
-    if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
+    if (!handed && (outer !== undefined || !this.#has.readYourWrites)) {
       return this.#root.derive(source, defaults, outer?.internals.bookmarks);
     }
     const { Bookmarks } = required(this.#has, "readYourWrites");

@@ -38,7 +38,7 @@ export function readStatement(
 ): Call | MarkedCall {
   const given = options === undefined ? NO_OPTIONS : checkedOptions(options, QUERY_KEYS);
   const token = tokenFor(client, given, defaults);
-  if (token !== undefined) required(has, "exactlyOnce");
+  if (token) required(has, "exactlyOnce");
   const { preference, bookmark } = reads.where(given.readPreference);
   const call = {
     text,
@@ -56,7 +56,7 @@ export function readStatement(
     onPrimary,
     hedge: parseHedge(given.hedge, client.settings.execution.retry),
   };
-  if (token === undefined) return call;
+  if (!token) return call;
   // A raw result that may be stored holds only texts.
   const stored = call.options ? { ...call.options, mayDecode: undefined } : undefined;
   return { ...call, options: stored, token, fragment };

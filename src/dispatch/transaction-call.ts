@@ -42,7 +42,7 @@ export function readTransaction(
     preference,
     bookmark,
     retriesNowait: given.attempts !== undefined,
-    attempts: given.attempts ?? (token === undefined ? 1 : TO_THE_DEADLINE),
+    attempts: given.attempts ?? (token ? TO_THE_DEADLINE : 1),
     settings: defaults.settings,
     isolate: defaults.isolate,
     token,

@@ -56,7 +56,7 @@ export async function runBatchOnce(
       if (countable.length === texts.length) return await runCounted(scope, countable, token, call);
     } catch (error) {
       const refused = refusesForm(error) ? countable[error.statement ?? -1] : undefined;
-      if (refused === undefined) throw error;
+      if (!refused) throw error;
       refused.plan.marked = "never";
     }
   }
@@ -116,6 +116,6 @@ async function runKept(
 ): Promise<Result[]> {
   const terms = { ...call, attempts: TO_THE_DEADLINE };
   const { value, found } = await runTransactionOnce(scope, terms, keeping, work);
-  if (found === undefined) return value;
+  if (!found) return value;
   return value.map((result) => ({ ...result, servedBy: found.endpoint, recovered: true }));
 }

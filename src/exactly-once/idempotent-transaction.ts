@@ -89,7 +89,7 @@ export async function runTransactionOnce<T>(
             onResult: () => doubted = undefined,
             toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
           });
-          if (keeping.isDeferred !== true) await open.flush();
+          if (!keeping.isDeferred) await open.flush();
           let value: T;
           try {
             value = await open.complete(work);
@@ -113,7 +113,7 @@ export async function runTransactionOnce<T>(
       const inDoubt = failed !== thrownByWork && isInDoubt(failed) ? failed : undefined;
       doubted = inDoubt ?? doubted;
       const doubt = failed instanceof Taken ? failed.refusal : inDoubt;
-      if (doubt !== undefined) {
+      if (doubt) {
         const found = await resolveOutcome(scope, token, call, doubt);
         if (found !== "absent") return { value: valueOf(keeping, sent, found), found };
         if (run >= call.attempts) throw unresolved(token, doubted ?? doubt);
@@ -131,7 +131,7 @@ export async function runTransactionOnce<T>(
     }
   } catch (thrown) {
     const isTold = isHoldfastError(thrown) && thrown.token !== undefined;
-    const error = doubted === undefined || isTold ? thrown : unresolved(token, doubted, thrown);
+    const error = !doubted || isTold ? thrown : unresolved(token, doubted, thrown);
     reportGivenUp(client, error);
     const isOwn = error !== thrownByWork && isHoldfastError(error) && error.executed !== "no";
     throw isOwn ? withToken(error, token) : error;

@@ -54,7 +54,7 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
   const fingerprints = call.token.kind === "chosen"
     ? fingerprintsOf(client, "statement", [call], call)
     : [];
-  if (markedOf(client, plan) !== undefined) {
+  if (markedOf(client, plan)) {
     try {
       return await inOneStatement<R>(scope, call, fingerprints, plan);
     } catch (error) {
@@ -161,7 +161,7 @@ async function inOneStatement<R>(
       // up.
       const mayBeThere = isTakenBeside(client, error) ||
         (isQueryError(error) && token.kind === "chosen");
-      if (doubt === undefined && !mayBeThere) throw told;
+      if (!doubt && !mayBeThere) throw told;
       const found = await resolveOutcome(scope, token, bounds, doubt ?? error);
       if (found !== "absent") {
         refuseReusedKey(token, found, fingerprints);
@@ -177,7 +177,7 @@ async function inOneStatement<R>(
         });
       }
       if (isQueryError(error) && !isTakenBeside(client, error)) {
-        throw doubt === undefined ? told : unresolved(token, doubt);
+        throw doubt ? unresolved(token, doubt) : told;
       }
       const { message, attempts, endpoint } = doubt ?? error;
       await refuseAfterCrashes(

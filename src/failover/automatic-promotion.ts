@@ -30,7 +30,7 @@ export function watchRecoveries(client: FailoverClient): void {
   const { bus, endpoints } = client;
   bus.on("recovery", ({ endpoint: id, rung, phase }) => {
     const endpoint = endpoints.get(id);
-    if (endpoint !== undefined && rung === "isolate" && phase === "started") {
+    if (endpoint && rung === "isolate" && phase === "started") {
       failOverFrom(client, endpoint);
     }
   });
@@ -47,7 +47,7 @@ export function watchRecoveries(client: FailoverClient): void {
   });
   bus.on("health", ({ endpoint: id, to }) => {
     const endpoint = endpoints.get(id);
-    if (endpoint !== undefined && to === "alive") forgetSuccession(client, endpoint);
+    if (endpoint && to === "alive") forgetSuccession(client, endpoint);
   });
 }
 
@@ -55,21 +55,21 @@ export function watchRecoveries(client: FailoverClient): void {
 function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void {
   if (client.settings.recovery.failover !== "automatic") return;
   // A failover takes longer than a request lives, and an interrupted one leaves two primaries.
-  if (!client.runtime.persistentIO || client.suspension?.stopsProbes === true) return;
+  if (!client.runtime.persistentIO || client.suspension?.stopsProbes) return;
   // Servers that can be repointed have a safer and faster failover (`detect-primary-failure.ts`).
   if (isReplicated(client, endpoint)) return;
   const now = client.runtime.clock.now();
-  if (now < endpoint.promotionAttempts.dueAt || client.runningFailover !== undefined) return;
+  if (now < endpoint.promotionAttempts.dueAt || client.runningFailover) return;
   if (whyNot(client, endpoint) !== undefined) return lookAtRivals(client, endpoint);
   const own = { ...endpoint.promotionAttempts, dueAt: Infinity };
   endpoint.promotionAttempts = own;
   void attempt(client, endpoint, own).then((end) => {
     // The endpoint was alive since, or there is another primary: the result of this try no longer counts.
     if (endpoint.promotionAttempts !== own || client.closed) return;
-    const type = end === undefined ? "postponed" : "failed";
+    const type = end ? "failed" : "postponed";
     const { clock, random } = client.runtime;
     endpoint.promotionAttempts = endAttempt(own, type, clock.now(), random());
-    if (end !== undefined && endpoint.promotionAttempts.failed === MAX_TRIES) {
+    if (end && endpoint.promotionAttempts.failed === MAX_TRIES) {
       const advice = `holdfast stops after ${MAX_TRIES} tries, fail over by hand`;
       emitFailed(client, endpoint.id, end.to.id, `${advice}: ${end.because}`);
     }
@@ -94,13 +94,13 @@ async function attempt(
     return whyNot(client, endpoint);
   };
   const choice = await chooseCandidate(client, endpoint, () => whyNotYet() === undefined);
-  if (choice === undefined) return undefined;
+  if (!choice) return undefined;
   const { to, because = whyNeverPromoted(client) } = choice;
   if (because !== undefined) {
     emitFailed(client, endpoint.id, to.id, because);
     return { to, because };
   }
-  if (whyNotYet() !== undefined || client.runningFailover !== undefined) return undefined;
+  if (whyNotYet() !== undefined || client.runningFailover) return undefined;
   try {
     const startedAt = client.runtime.clock.now();
     const terms = { startedAt, timeoutMs: AUTOMATIC_TIMEOUT_MS, whyNotYet };

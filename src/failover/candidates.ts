@@ -58,16 +58,16 @@ export async function chooseCandidate(
     if (old?.alive === true || !isWanted()) return undefined;
     const positions: Positions = { now, first, round };
     const moving = findMoving(positions);
-    if (moving !== undefined) return { to: moving, because: stillReceives(moving.id) };
+    if (moving) return { to: moving, because: stillReceives(moving.id) };
     const living = [...now.keys()].filter((endpoint) => {
       return now.get(endpoint) !== "dead" && mayBecomePrimary(client, endpoint);
     });
     if (living.length === 0) return undefined;
     if (round === 0) continue;
     vague = findWithoutPosition(living, positions);
-    if (vague === undefined) return { to: mostAdvanced(living, positions) };
+    if (!vague) return { to: mostAdvanced(living, positions) };
   }
-  if (vague === undefined) return undefined;
+  if (!vague) return undefined;
   return {
     to: vague,
     because: `endpoint "${vague.id}" lives, but did not report its replication position`,
@@ -100,7 +100,7 @@ async function probeReplica(
   const found = await requestVitals(scope, endpoint);
   if (!found.alive) return "dead";
   // A full server has answered, but the last known position is old.
-  if (found.report === undefined) return "untold";
+  if (!found.report) return "untold";
   return endpoint.vitals.position ?? (found.failed === undefined ? "incapable" : "untold");
 }
 
@@ -126,7 +126,7 @@ function findMoving({ now, first, round }: Positions): FailoverEndpoint | undefi
   for (const [endpoint, position] of now) {
     if (typeof position !== "bigint") continue;
     const before = first.get(endpoint);
-    if (before === undefined) first.set(endpoint, { position, round });
+    if (!before) first.set(endpoint, { position, round });
     else if (position > before.position) return endpoint;
   }
   return undefined;

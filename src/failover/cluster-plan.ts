@@ -62,7 +62,7 @@ export function clusterPlan(
       await lease.giveBack();
     }
     const { id, generation, at } = primary;
-    if (to !== undefined && id !== to.id) {
+    if (to && id !== to.id) {
       throw new FailoverError(`Endpoint "${id}" became the primary meanwhile`, { endpoint: to.id });
     }
     return {
@@ -90,7 +90,7 @@ export function clusterPlan(
       const step = decide(state);
       primary ??= adopt(state, step, admitCalls);
       // If another process promoted the new primary, it does the rest, or `reconcile-cluster.ts` does.
-      if (primary !== undefined && (!hasPromoted || step.do === "done" || step.do === "refuse")) {
+      if (primary && (!hasPromoted || step.do === "done" || step.do === "refuse")) {
         sessions.of(primary.id)?.handOver();
         return primary;
       }
@@ -113,7 +113,7 @@ export function clusterPlan(
   /** A failover leaves late replicas behind. A switchover undoes all steps, and stays given up, or it would begin anew at once. */
   function presentState(): FailoverState {
     const waitedMs = clock.now() - (waitsSince ?? Infinity);
-    if (terms.isPlanned === true) isWaitOver ||= waitedMs >= terms.timeoutMs / 2;
+    if (terms.isPlanned) isWaitOver ||= waitedMs >= terms.timeoutMs / 2;
     else isWaitOver = waitedMs >= PATIENCE_MS;
     return sessions.state(epoch, isWaitOver);
   }
@@ -161,7 +161,7 @@ export function clusterPlan(
   ): NewPrimary | undefined {
     const server = newPrimaryIn(state);
     const endpoint = server ? client.endpoints.get(server.id) : undefined;
-    if (server === undefined || endpoint === undefined) return undefined;
+    if (!server || !endpoint) return undefined;
     const { id, view: { system, timeline: generation } } = server;
     if (failoverMemory.confirmedPrimary !== id) failoverMemory.confirmedPrimary = undefined;
     sessions.remember(id);

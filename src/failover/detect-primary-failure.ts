@@ -47,7 +47,7 @@ const PAUSES = { firstMs: 500, maxMs: 8_000 };
 export function watchFailover(client: FailoverClient): void {
   const heed = (id: string): void => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint !== undefined) investigate(client, endpoint);
+    if (endpoint) investigate(client, endpoint);
   };
   client.bus.on("probe", ({ endpoint, failed }) => {
     if (isUnanswered(failed)) heed(endpoint);
@@ -119,10 +119,10 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
     const askedAt = clock.now();
     await sessions.queryAll();
     const because = whyNotReplaced(client, from);
-    if (because !== undefined || client.runningFailover !== undefined) return false;
+    if (because !== undefined || client.runningFailover) return false;
     const state = sessions.state(epoch);
     // Another process has failed over already: a search finds the new primary.
-    if (newPrimaryIn(state) !== undefined) {
+    if (newPrimaryIn(state)) {
       await searchPrimary(client.scope);
       return false;
     }
@@ -145,7 +145,7 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
 function observe(sessions: ServerSessions, askedAt: number): Observations {
   const others = sessions.all.filter(({ endpoint }) => endpoint !== sessions.from);
   const replicas = others.flatMap(({ endpoint, view }): ReplicaStream[] => {
-    if (view === undefined || view.role === "primary") return [];
+    if (!view || view.role === "primary") return [];
     // After an unfinished failover a replica may receive from that failover's candidate instead.
     const isAstray = others.some((one) => one.endpoint.connector.followAt === view.upstream);
     const receiving = view.receiving && view.upstream !== FENCED && !isAstray;
@@ -164,11 +164,11 @@ function observe(sessions: ServerSessions, askedAt: number): Observations {
 /** How the primary met the last query. A busy server may take seconds for a new connection and still answer on open ones. */
 function primaryResponse(sessions: ServerSessions, askedAt: number): Observations["response"] {
   const session = sessions.of(sessions.from.id);
-  if (session === undefined || session.view !== undefined) return "lives";
+  if (!session || session.view) return "lives";
   const { failure } = session;
   const answersOthers = sessions.from.answeredAt > askedAt;
   const silent = answersOthers ? "lives" : "silent";
-  if (failure === undefined) return silent;
+  if (!failure) return silent;
   if (failure.origin !== "network") return "lives";
   // A certificate that is not accepted, or a password that cannot be had.
   if (judgeNetwork(failure).kind === "misconfigured" || failure.code === CREDENTIALS_FAILED) {

@@ -24,7 +24,7 @@ export function failbackEndpoints(
   client: FailoverClient,
 ): { readonly from: string; readonly to: string } {
   const home = declaredPrimary(client);
-  if (home === undefined) throw new UsageError("No endpoint was declared as the primary");
+  if (!home) throw new UsageError("No endpoint was declared as the primary");
   const primary = primaryOf(client.topology)?.endpoint.id;
   const [from, to] = [primary && declaredId(primary), declaredId(home.id)];
   if (from !== undefined && from !== to) return { from, to };
@@ -55,14 +55,14 @@ export function watchFailback(client: FailoverClient): void {
 function consider(client: FailoverClient, home: FailoverEndpoint): void {
   const { failoverMemory, settings, runtime: { clock } } = client;
   const primary = [...client.endpoints.values()].find(({ member }) => member.role === "primary");
-  if (primary === undefined || !isFit(home)) {
+  if (!primary || !isFit(home)) {
     failoverMemory.healthyReplicaSince = undefined;
     return;
   }
   const now = clock.now();
   failoverMemory.healthyReplicaSince ??= now;
   if (now - failoverMemory.healthyReplicaSince < settings.recovery.failbackAfterMs) return;
-  if (client.runningFailover !== undefined || failoverMemory.isFailingBack) return;
+  if (client.runningFailover || failoverMemory.isFailingBack) return;
   if (!actsForAll(client) || !isReplicated(client, primary)) return;
   // One failback per hold-down, also if it fails: an event reports that.
   failoverMemory.healthyReplicaSince = now;

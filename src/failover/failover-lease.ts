@@ -44,7 +44,7 @@ export class FailoverLease {
   /** Never rejects. */
   async #ask(): Promise<void> {
     const { sharedState, runtime: { clock } } = this.#client;
-    if (sharedState === undefined || !isLeasing(sharedState.store)) return;
+    if (!sharedState || !isLeasing(sharedState.store)) return;
     if (sharedState.reporter === "") sharedState.reporter = drawReporter(this.#client);
     const { store, reporter: holder } = sharedState;
     try {
@@ -63,7 +63,7 @@ export class FailoverLease {
   /** Gives the lease back, so that another process need not wait for its end. Never rejects. */
   async giveBack(): Promise<void> {
     const { sharedState } = this.#client;
-    if (this.held !== "mine" || sharedState === undefined || !isLeasing(sharedState.store)) return;
+    if (this.held !== "mine" || !sharedState || !isLeasing(sharedState.store)) return;
     this.held = "nobody";
     const { store, reporter: holder } = sharedState;
     // If this fails, the lease expires by itself.

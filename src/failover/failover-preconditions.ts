@@ -29,7 +29,7 @@ export function whyNotReplaced(
   // Which of an endpoint's hosts is promoted is the platform's decision.
   if (hasLivingHost(client, endpoint)) return `Endpoint "${endpoint.id}" answers again`;
   const rival = otherPrimaries(client, endpoint)[0];
-  if (rival === undefined) return undefined;
+  if (!rival) return undefined;
   return `Endpoint "${rival.id}", which is a primary too, is not down`;
 }
 
@@ -41,7 +41,7 @@ export function whyNeverPromoted({ settings, endpoints }: FailoverClient): strin
 
 /** Whether this process does the regular work for all that share its store. */
 export function actsForAll(client: FailoverClient): boolean {
-  return client.sharedState === undefined || isProber(client);
+  return !client.sharedState || isProber(client);
 }
 
 /** Other endpoints that are the primary, or a further address of it, and not known to be down. */
@@ -70,7 +70,7 @@ function claimsToBePrimary({ topology }: FailoverClient, { member }: HealthEndpo
 export function mayInvestigate(client: FailoverClient, endpoint: HealthEndpoint): boolean {
   const { failoverMemory, settings, runtime: { persistentIO, clock } } = client;
   if (settings.recovery.failover !== "automatic" || !persistentIO) return false;
-  if (client.runningFailover !== undefined || !isReplicated(client, endpoint)) return false;
+  if (client.runningFailover || !isReplicated(client, endpoint)) return false;
   if (failoverMemory.isInvestigating) return true;
   return clock.now() >= failoverMemory.nextInvestigationAt &&
     whyNotReplaced(client, endpoint) === undefined;

@@ -31,7 +31,7 @@ export function promotionPlan(
   const { clock } = client.runtime;
   const deadlineAt = terms.startedAt + terms.timeoutMs;
   const { promotable, access } = to.member.endpoint;
-  const promotes = promotable && access !== "readOnly" && terms.isRolesOnly !== true;
+  const promotes = promotable && access !== "readOnly" && !terms.isRolesOnly;
   const cancels: CancelSet = new Set();
   let { whyNotYet } = terms;
   return { from, to, terms, promotes, run };
@@ -92,10 +92,10 @@ export function promotionPlan(
 
   /** Promotes the replica, and waits until the database reports itself the primary. */
   async function promote(connection: Connection): Promise<RoleReport | undefined> {
-    if (whyNotYet !== undefined) await probeOldPrimary();
+    if (whyNotYet) await probeOldPrimary();
     refuseIf(whyNotYet?.());
     const hook = client.settings.recovery.promote;
-    if (connection.promote === undefined && hook === undefined) return undefined;
+    if (connection.promote === undefined && !hook) return undefined;
     // No time is left to see the result.
     if (clock.now() >= deadlineAt) refuseIf("There was no time left");
     // From now on the replica may become the primary at any time.
@@ -106,9 +106,9 @@ export function promotionPlan(
       bound(),
       late,
       (signal) =>
-        hook === undefined
-          ? connection.promote?.()
-          : hook(declaredId(to.id), { from: declaredId(from.id), epoch, signal }),
+        hook
+          ? hook(declaredId(to.id), { from: declaredId(from.id), epoch, signal })
+          : connection.promote?.(),
     );
     for (;;) {
       const report = await withTimeout(connection.inspect(), bound(), late);

@@ -50,7 +50,7 @@ export function startReconciling(client: FailoverClient): void {
 
 /** Queries a primary that another system promoted: without its list of standbys this process could not fail over from it. */
 async function queryNewPrimary(client: FailoverClient, id: string): Promise<void> {
-  const isFirst = client.failoverMemory.lastPrimary === undefined;
+  const isFirst = !client.failoverMemory.lastPrimary;
   const pauseMs = isFirst ? 0 : SETTLED_MS * (1 + client.runtime.random());
   const how = await wait(client, undefined, pauseMs);
   if (how !== "closed" && !isSettled(client, id)) await reconcile(client);
@@ -81,8 +81,8 @@ export async function reconcile(client: FailoverClient): Promise<void> {
   const primary = [...client.endpoints.values()].find(({ member }) =>
     member.role === "primary" && member.endpoint.access === "readWrite"
   );
-  if (primary === undefined || failoverMemory.isReconciling || client.closed) return;
-  if (client.runningFailover !== undefined) return;
+  if (!primary || failoverMemory.isReconciling || client.closed) return;
+  if (client.runningFailover) return;
   if (!isReplicated(client, primary)) {
     return reportOnce(client, primary.id, whyNeverPromoted(client));
   }
@@ -108,13 +108,13 @@ async function putInOrder(sessions: ServerSessions): Promise<boolean> {
   const { clock, random } = client.runtime;
   let until = Infinity;
   const epoch = primary.member.generation ?? generationOf(client.topology);
-  while (clock.now() < until && !client.closed && client.runningFailover === undefined) {
+  while (clock.now() < until && !client.closed && !client.runningFailover) {
     await sessions.queryAll();
     // Slow logins do not count.
     until = Math.min(until, clock.now() + LIMIT_MS);
     sessions.remember(primary.id);
     const refusal = sessions.all.find(({ failure }) => failure?.origin === "server");
-    if (refusal !== undefined) reportUnable(sessions, refusal.endpoint, refusal.failure);
+    if (refusal) reportUnable(sessions, refusal.endpoint, refusal.failure);
     const state = sessions.state(epoch);
     const step = nextReconciliationStep(state);
     // Reports in time that a failover could never succeed.

@@ -52,7 +52,7 @@ export async function wakeWaitingReplicas(sessions: ServerSessions): Promise<boo
   const newest = Math.max(...sessions.all.map(({ view }) => view?.timeline ?? 0));
   const asleep = toldToFollow(sessions).filter(({ view, locked }) => {
     // Without its lock another process may have fenced the replica since.
-    if (view === undefined || locked !== "us") return false;
+    if (!view || locked !== "us") return false;
     return !view.receiving || (view.timeline ?? newest) < newest;
   });
   await Promise.all(asleep.map(async (session) => {

@@ -61,7 +61,7 @@ export async function runFailover(
 ): Promise<FailoverReport> {
   const { from, terms: { startedAt, timeoutMs, isPlanned = false } } = plan;
   const { clock } = client.runtime;
-  if (client.runningFailover !== undefined) {
+  if (client.runningFailover) {
     throw new FailoverError(
       "Another failover is under way: wait for its end, then check stats().primary",
       { endpoint: from.id },
@@ -101,9 +101,9 @@ export function adoptNewPrimary(
   report: RoleReport | undefined,
 ): void {
   const old = client.endpoints.get(from.id);
-  if (old !== undefined) old.askedToPromote = [];
+  if (old) old.askedToPromote = [];
   updateTopology(client, { type: "assigned", from: from.id, to: to.id });
-  if (report === undefined) return;
+  if (!report) return;
   updateTopology(client, { type: "reported", id: to.id, report });
   reportRecovered(client, to);
 }

@@ -63,7 +63,7 @@ export class ServerSession {
     // Writes need the primary's idle connections, and only a new connection shows whether its port is open.
     // If the endpoint has a direct address, the pool's connections lead through a pooler.
     this.#mayTakeIdle = endpoint.member.role !== "primary" &&
-      endpoint.connector.direct === undefined;
+      !endpoint.connector.direct;
   }
 
   /** Queries the server's state, or joins the query under way. Never rejects. */
@@ -100,7 +100,7 @@ export class ServerSession {
     this.#changes++;
     try {
       const replication = await this.#replication();
-      if (this.#borrowed !== undefined) this.#borrowed.hasActed = true;
+      if (this.#borrowed) this.#borrowed.hasActed = true;
       return await this.#within(work(replication), ACT_MS);
     } catch (thrown) {
       throw this.#toFailure(thrown);
@@ -125,7 +125,7 @@ export class ServerSession {
     this.#closed = true;
     // Each failover opens a new connection to the primary: the pool would grow with each.
     const goesToPool = borrowed?.lease !== undefined || this.endpoint.member.role !== "primary";
-    if (borrowed === undefined || !goesToPool || this.#isBusy || this.#client.closed) {
+    if (!borrowed || !goesToPool || this.#isBusy || this.#client.closed) {
       this.#destroyConnection();
     } else this.#client.scope.keep(this.#giveBack(borrowed, false));
   }
@@ -134,12 +134,12 @@ export class ServerSession {
   async #giveBack(borrowed: HeldConnection, isAwaited: boolean): Promise<void> {
     const { pool, connector } = this.endpoint;
     // Calls must not use a connection that bypasses the pooler.
-    if (connector.direct !== undefined) return this.#destroyConnection();
+    if (connector.direct) return this.#destroyConnection();
     this.#borrowed = undefined;
     this.locked = "no";
     const askedAt = this.#client.runtime.clock.now();
     // Before it is cleared: a connection given up meanwhile must not come back.
-    if (isAwaited && borrowed.lease !== undefined) pool.renew(borrowed.lease);
+    if (isAwaited && borrowed.lease) pool.renew(borrowed.lease);
     // Counted as connecting, so that the pool opens no other connection for the first waiting call.
     if (isAwaited) pool.permits.connecting++;
     const isClear = await this.#unlock(borrowed).catch(() => false);
@@ -188,7 +188,7 @@ export class ServerSession {
     if (!this.#mayTakeIdle) return undefined;
     this.#mayTakeIdle = false;
     this.#borrowed = borrowIdle(this.#client.scope, this.endpoint, this.endpoint.pool.lend(), true);
-    if (this.#borrowed === undefined) return undefined;
+    if (!this.#borrowed) return undefined;
     const limitMs = Math.min(ASK_MS, connectPatienceMs(this.#client, this.endpoint, IDLE_MS));
     try {
       return await this.#within((await this.#replication()).view(), limitMs);
@@ -215,7 +215,7 @@ export class ServerSession {
       this.#borrowed = asBorrowed(this.#client.scope, this.endpoint, connection);
     }
     const { replication } = this.#borrowed.connection;
-    if (replication !== undefined) return replication;
+    if (replication) return replication;
     throw clientFailure(
       undefined,
       `The connector of endpoint "${this.endpoint.id}" can only promote. Behind a pooler, set directUrl`,

@@ -85,7 +85,7 @@ export class ServerSessions {
         return await this.of(step.id)?.change((one) => one.refuseWrites(step.refuses));
       case "promote": {
         const hook = this.client.settings.recovery.promote;
-        if (hook === undefined) return await this.of(step.id)?.change((one) => one.promote());
+        if (!hook) return await this.of(step.id)?.change((one) => one.promote());
         const promotion = { to: step.id, from: this.from.id, epoch, deadlineAt };
         return await callPromoteHook(this.client, hook, promotion);
       }
@@ -108,7 +108,7 @@ export class ServerSessions {
     const { lastPrimary } = failoverMemory;
     // The list of another primary may lack standbys that confirm this one's commits.
     const known = lastPrimary?.id === from ? lastPrimary : undefined;
-    const isAutomatic = this.to === undefined || failoverMemory.isFailingBack;
+    const isAutomatic = !this.to || failoverMemory.isFailingBack;
     return {
       from,
       to: this.to?.id,

@@ -107,7 +107,7 @@ function mayTakeRoleBack(
   { member }: HealthEndpoint,
   isFailback: boolean | undefined,
 ): boolean {
-  if (member.role === "primary" || topology.disputed !== undefined) return true;
+  if (member.role === "primary" || topology.disputed) return true;
   // An old primary lacks the writes since the failover: it gets the role back only by name, and if it takes writes.
   return !isFailback && hasEvidence(member) && !isInReadOnlyMode(member.said?.report);
 }
@@ -129,7 +129,7 @@ async function demote({ client, from }: ServerSessions, to: string, epoch: numbe
   let because =
     `endpoint "${from.id}" is a primary of an older timeline now and takes no writes: ` +
     `stop it, pg_rewind it (its last checkpoint is its own), start it as a replica of "${to}"`;
-  if (hook !== undefined) {
+  if (hook) {
     try {
       await callHook(
         boundOf(client, DEMOTE_TIMEOUT_MS),

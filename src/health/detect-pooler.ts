@@ -87,7 +87,7 @@ export async function lendingOf(
       : undefined;
     if (isOwn === false) found = "lent";
     const own = askOver(connection, bound);
-    for (let round = 0; isOwn !== true && round < ROUNDS && found === "kept"; round++) {
+    for (let round = 0; !isOwn && round < ROUNDS && found === "kept"; round++) {
       found = await testOnce(scope, connector, own, bound);
     }
   } catch {

@@ -58,7 +58,7 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
 function closeSpare({ pool }: HealthEndpoint): void {
   while (pool.size > pool.permits.allowed) {
     const lease = pool.lend();
-    if (lease === undefined) return;
+    if (!lease) return;
     pool.left(lease, "idle");
   }
 }

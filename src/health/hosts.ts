@@ -30,7 +30,7 @@ export function hostInUse<E extends HealthEndpoint>(hosts: readonly E[]): E | un
 /** Whether it is an endpoint with one address, or the host in use. */
 export function isInUse(client: HealthClient, endpoint: HealthEndpoint): boolean {
   const { host } = endpoint.member.endpoint;
-  return host === undefined || hostInUse(hostsOf(client, host.of.id)) === endpoint;
+  return !host || hostInUse(hostsOf(client, host.of.id)) === endpoint;
 }
 
 /** The lowest comes first. A primary that is down stays in use until it has a successor: alerts have to show it. */
@@ -57,7 +57,7 @@ export function spareAttempts(
   { member: { endpoint: { host } } }: HealthEndpoint,
   failure: Failure | undefined,
 ): number {
-  if (host === undefined || failure?.phase !== "connecting") return 0;
+  if (!host || failure?.phase !== "connecting") return 0;
   return hostsOf(client, host.of.id).length - 1;
 }
 
@@ -78,9 +78,9 @@ export function takesTurn(
   if (report.role !== "primary" || endpoint.member.role !== "unknown") return true;
   const leader = hostsOf(client, declaredId(endpoint.id))
     .find(({ member }) => member.role === "primary")?.member;
-  if (leader === undefined) return true;
+  if (!leader) return true;
   const isPlain = report.generation === undefined && leader.generation === undefined;
-  if (leader.absence === undefined) return !isPlain;
+  if (!leader.absence) return !isPlain;
   if (isPlain || isSameServer(leader.said?.report, report)) {
     // It is no outdated primary, only an address that has failed.
     const member = { ...leader, role: "unknown", said: undefined, claim: undefined } as const;

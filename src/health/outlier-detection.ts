@@ -44,7 +44,7 @@ function compareEndpoints(client: HealthClient, now: number): void {
   client.outliers = found.state;
   for (const { id, because, forMs } of found.ejected) {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined) continue;
+    if (!endpoint) continue;
     endpoint.ejectedUntil = now + forMs;
     // Its return begins a new slow start.
     endpoint.ramp = undefined;

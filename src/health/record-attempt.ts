@@ -29,7 +29,7 @@ export function reportSuccess(
   operation: HealthOperation,
 ): void {
   // A connection was only opened, and no statement sent: that proves nothing.
-  if (operation.pinnedConnection?.isOpening === true) {
+  if (operation.pinnedConnection?.isOpening) {
     return reportOvertaken(client, endpoint, operation.circuitRound);
   }
   tellAttempt(operation, endpoint, undefined);

@@ -19,7 +19,7 @@ import { isUnanswered } from "./rules/health-state.ts";
 export function watchRecovery(client: HealthClient): void {
   client.bus.on("health", ({ endpoint: id, to, because }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined) return;
+    if (!endpoint) return;
     if (to === "alive") endRecovery(client, endpoint, because);
     if (to !== "down") return;
     endpoint.ladder = beginLadder(endpoint.ladder, client.runtime.clock.now());
@@ -36,7 +36,7 @@ export function watchRecovery(client: HealthClient): void {
 
 /** Takes the step that is due, if there is one, and sets the timer for the next. */
 function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined): void {
-  if (endpoint === undefined || client.closed || endpoint.member.draining) return;
+  if (!endpoint || client.closed || endpoint.member.draining) return;
   const { clock, random, background } = client.runtime;
   if (clock.now() >= endpoint.ladder.dueAt) {
     const next = climb(endpoint.ladder, clock.now(), random(), client.settings.recovery);
@@ -81,7 +81,7 @@ function endRecovery(client: HealthClient, endpoint: HealthEndpoint, because: st
   endpoint.recoveryTimer?.cancel();
   const { last } = endpoint.ladder;
   endpoint.ladder = noLadder;
-  if (last === undefined) return;
+  if (!last) return;
   client.bus.emit({
     type: "recovery",
     endpoint: endpoint.id,

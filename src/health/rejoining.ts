@@ -19,8 +19,8 @@ export function isRejoining(
   // It has just been seen following, and has to be seen so once more.
   if (now - (member.rightSince ?? -Infinity) < REJOIN_EXPECTED_MS) return true;
   // An endpoint that refuses logins reports nothing, and may do so for hours.
-  if (rejoinStatus === undefined || rejoinStatus.state === "takenBack") {
-    return lastError === undefined;
+  if (!rejoinStatus || rejoinStatus.state === "takenBack") {
+    return !lastError;
   }
   return rejoinStatus.state === "following" && now - rejoinStatus.since < REJOIN_EXPECTED_MS;
 }

@@ -38,7 +38,7 @@ export function settleLag(
   asked?: "primary" | "both",
 ): boolean {
   const { lagReading: reading, member: { load, role }, shared, probes } = endpoint;
-  if (reading === undefined) return true;
+  if (!reading) return true;
   const lagMs = judge(client, endpoint, reading, asked);
   if (lagMs === "open") {
     if (reading.lagMs !== 0 || load.lagMs || endpoint.replication?.lacks || isLagNeeded(client)) {
@@ -106,7 +106,7 @@ function judge(
 ): number | undefined | "open" {
   const { at, lagMs } = reading;
   const known = progressOf(client, endpoint, reading);
-  if (known.lacks !== undefined && !isBehind(reading, known.lacks)) {
+  if (known.lacks && !isBehind(reading, known.lacks)) {
     known.currentAt = known.lacks.at;
     known.lacks = undefined;
     if (at - known.currentAt < COMPARISON_MS) return lagMs;
@@ -149,13 +149,13 @@ function compareWithSources(
   const stoppedAt = primaryStoppedAt(client);
   known.lacks ??= sources.find((one) => isBehind(reading, one));
   const { lacks } = known;
-  if (lacks !== undefined) {
+  if (lacks) {
     if (at - lacks.at < TRANSIT_MS && receiving !== false && asked !== "both") return "open";
     const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
     return Math.max(0, Math.min(at, stoppedAt) - dataAt);
   }
   known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
-  if (primary !== undefined && at - primary.at < recentMs(client)) {
+  if (primary && at - primary.at < recentMs(client)) {
     return positionOf(primary) === positionOf(reading) ? 0 : lagMs;
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
@@ -183,7 +183,7 @@ export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): H
   const others = [...client.endpoints.values()].filter((one) => one !== replica);
   const role = others.some(({ member }) => member.role === "primary") ? "primary" : "unknown";
   return others.filter(({ member, lastError, circuit, connector }) =>
-    member.role === role && lastError === undefined && circuit.phase === "closed" &&
+    member.role === role && !lastError && circuit.phase === "closed" &&
     connector.scalesToZero !== true && !(member.said && member.said.report.position === undefined)
   );
 }

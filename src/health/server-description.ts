@@ -82,7 +82,7 @@ export function describeServer(
   const { role, load } = member;
   const { phase } = circuit;
   const answeredAt = Math.max(endpoint.answeredAt, endpoint.shared.probedAt);
-  const isUnverified = endpoint.mayBeOutdated === true && member.said === undefined;
+  const isUnverified = endpoint.mayBeOutdated && !member.said;
   const isInDoubt = isUnverified || health.state !== "alive" || suspicion !== undefined;
 
   const reasons: Reason[] = [];
@@ -94,7 +94,7 @@ export function describeServer(
   if (endpoint.ejectedUntil > 0 && !client.panic) reasons.push("ejected");
   if (load.lagMs && isStillStopped(load, now)) reasons.push("not replicating");
   if (health.state === "suspect" && isMonitored(client, endpoint, now)) reasons.push("recovering");
-  if (endpoint.ramp !== undefined) reasons.push("slow start");
+  if (endpoint.ramp) reasons.push("slow start");
 
   const sleep = now - answeredAt > AWAKE_MS ? "mayBeAsleep" : "awake";
   return {

@@ -45,10 +45,10 @@ export function statusOf(
   const code = codeOf(refused) ?? refused?.kind;
   // A new client does not live to see the failures that take an endpoint down.
   const isDown = refused !== undefined || answeredAt < downSince ||
-    (hasOnlyFailed(endpoint) && isCheckRequested === true);
+    (hasOnlyFailed(endpoint) && isCheckRequested);
   const signs: ScoreInput = {
     ...scoreInput(endpoint, now),
-    ...(isDown && refused === undefined && { suspicion: "down" }),
+    ...(isDown && !refused && { suspicion: "down" }),
     refusal: refusalOf(refused),
   };
   return {

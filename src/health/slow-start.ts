@@ -53,7 +53,7 @@ function passesRamp(
   draw: number = client.runtime.random(),
 ): boolean {
   const { ramp } = endpoint;
-  if (ramp === undefined) return true;
+  if (!ramp) return true;
   if (!isOver(ramp, now)) return admitsByRamp(ramp, now, draw);
   endpoint.ramp = undefined;
   client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "done", overMs: ramp.overMs });

@@ -37,7 +37,7 @@ export function recordOpenReason(
   if (isLoginError(endpoint.lastError)) return;
   // After a failed attempt the reason is only the kind of failure, which says less than its message did.
   const saysMore = type !== "failure" && type !== "broken";
-  if (saysMore || endpoint.unavailableReason === undefined) {
+  if (saysMore || !endpoint.unavailableReason) {
     endpoint.unavailableReason = { kind: "unavailable", message: because };
   }
 }
@@ -64,7 +64,7 @@ export function blockingError(
   { lastError, lacksCredentials, connector, pool }: HealthEndpoint,
 ): LastError | undefined {
   const isOpen = connector.transport !== "http" && isAnyUsable(pool.leases);
-  return isOpen || lacksCredentials === true ? undefined : lastError;
+  return isOpen || lacksCredentials ? undefined : lastError;
 }
 
 /**

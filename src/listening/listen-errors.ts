@@ -57,13 +57,13 @@ export function noPrimary(client: SessionClient): HoldfastError {
     `db.listen() needs a primary that answers and is not isolated; endpoints: ${known}`;
   const errors = [...client.endpoints.values()].flatMap((one) => lastErrorOf(one) ?? []);
   const last = mainError(errors);
-  return last === undefined
-    ? new NoEndpointError(message)
-    : new UnavailableError(message, { kind: last.kind, ...detailsOfLastError(last) });
+  return last
+    ? new UnavailableError(message, { kind: last.kind, ...detailsOfLastError(last) })
+    : new NoEndpointError(message);
 }
 
 export function notOnPrimary({ id, connector }: HealthEndpoint): HoldfastError {
-  const advice = connector.direct === undefined ? "" : ". If this lasts, check its directUrl";
+  const advice = connector.direct ? ". If this lasts, check its directUrl" : "";
   return new UnavailableError(
     `Cannot listen on endpoint "${id}": the connection does not lead to the present primary${advice}`,
     { endpoint: id, kind: "unavailable" },

@@ -44,13 +44,13 @@ export async function selectPrimary(
     [...client.endpoints.values()].find((one) =>
       isPrimary(client, one) && one.circuit.phase !== "isolated"
     );
-  if (isInDoubt || known()?.member.said === undefined) {
+  if (isInDoubt || !known()?.member.said) {
     // A client that is ready to be suspended makes no probes.
     client.suspension?.noteCall();
     await wait(place, undefined, client.settings.pool.connectTimeoutMs, searchPrimary(scope));
   }
   const endpoint = known();
-  if (endpoint === undefined) throw noPrimary(client);
+  if (!endpoint) throw noPrimary(client);
   if (!canListen(endpoint.connector)) throw unsupported(endpoint.connector);
   return endpoint;
 }
@@ -144,7 +144,7 @@ export class ListeningConnection {
     const report = await this.#answer(this.#connection.inspect());
     if (report.role !== "primary") throw notOnPrimary(this.endpoint);
     this.heartbeatAt = runtime.clock.now() + (settings.probe.intervalMs || HEARTBEAT_MS);
-    if (this.#firstReport === undefined) {
+    if (!this.#firstReport) {
       this.#firstReport = report;
       return;
     }

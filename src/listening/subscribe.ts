@@ -33,11 +33,11 @@ export async function subscribe(
   if (subscriber.state === "starting") {
     const { lastError: cause } = subscriptions;
     const message = `The database did not listen within ${timeoutMs} ms (timeoutMs)` +
-      (cause === undefined ? "" : `. ${cause.message}`);
+      (cause ? `. ${cause.message}` : "");
     void subscriptions.remove(subscriber, new DeadlineError(message, timeoutMs, { cause }));
   }
   const error = await subscriber.started;
-  if (error !== undefined) throw error;
+  if (error) throw error;
   const unlisten = (): Promise<void> => subscriptions.remove(subscriber);
   return { channel, unlisten, [Symbol.asyncDispose]: unlisten };
 }

@@ -78,14 +78,14 @@ export class Subscriptions implements SubscriptionSet {
   }
 
   #noteChange(channel: string): void {
-    if (this.#connection === undefined) return;
+    if (!this.#connection) return;
     this.#changed.add(channel);
     this.#wake?.();
   }
 
   async #run(): Promise<void> {
     const { bus, usage } = this.#scope.client;
-    if (usage !== undefined) usage.listens++;
+    if (usage) usage.listens++;
     // In Workers an event may come from another request, which must not resolve a promise of this one.
     const stops = !this.runtime.persistentIO ? [] : [
       bus.on("role", () => this.#wake?.()),
@@ -98,7 +98,7 @@ export class Subscriptions implements SubscriptionSet {
       await this.#pause(backoffMs(this.#failures, this.runtime.random(), RECONNECTS));
     }
     for (const stop of stops) stop();
-    if (usage !== undefined) usage.listens--;
+    if (usage) usage.listens--;
   }
 
   /** The life of one connection. Never rejects. */
@@ -176,7 +176,7 @@ export class Subscriptions implements SubscriptionSet {
   #fail(subscribers: readonly Subscriber[], error: HoldfastError): void {
     const { topology, endpoints } = this.#scope.client;
     const isFinal = isLasting(error) ||
-      topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS &&
+      !topology.lastPrimary && this.#failures >= MAX_FIRST_ATTEMPTS &&
         !this.#foundWaking && ![...endpoints.values()].some(isWaking);
     for (const one of subscribers) {
       if (one.state !== "starting") one.interrupt(error);

@@ -75,7 +75,7 @@ export function hasReached(
 
 /** The later of two bookmarks. The one with the newer timeline is later, because the old timeline continues in it. */
 export function later(one: Bookmark | undefined, other: Bookmark): Bookmark {
-  if (one === undefined) return other;
+  if (!one) return other;
   if (one.timeline !== other.timeline) return one.timeline > other.timeline ? one : other;
   return one.position > other.position ? one : other;
 }

@@ -215,7 +215,7 @@ export interface Topology {
 
 /** The primary's generation; 0: the database has none, or none was reported. */
 export function generationOf({ epoch, generations }: Topology): number {
-  return generations === true ? epoch : 0;
+  return generations ? epoch : 0;
 }
 
 /** The role in events and statistics. Of two servers in dispute, neither is known to be outdated. */

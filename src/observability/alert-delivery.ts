@@ -111,7 +111,7 @@ export class AlertDelivery<T = AlertChange> implements Deliveries {
     await Promise.resolve();
     for (;;) {
       const alert = this.#waiting.take();
-      if (alert === undefined) break;
+      if (!alert) break;
       const why = await this.#deliver(alert);
       if (why === undefined) this.delivered++;
       else {

@@ -96,9 +96,9 @@ type Deliverer = Parameters<typeof wait>[0] & {
 export async function allDelivered(client: Deliverer): Promise<void> {
   const { alerting, requestWatchdog } = client;
   while (isDelivering(alerting) && !client.over) {
-    await (requestWatchdog === undefined
-      ? [alerting.claims, ...alerting.deliveries].find((one) => one?.isBusy)?.running
-      : wait(client, undefined, POLL_MS));
+    await (requestWatchdog
+      ? wait(client, undefined, POLL_MS)
+      : [alerting.claims, ...alerting.deliveries].find((one) => one?.isBusy)?.running);
   }
 }
 

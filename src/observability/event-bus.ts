@@ -74,7 +74,7 @@ export class EventBus {
 
   #notify(type: EventType | "*", event: HoldfastEvent): void {
     const listeners = this.#listeners.get(type);
-    if (listeners === undefined) return;
+    if (!listeners) return;
     for (const listener of listeners) tellQuietly(listener, event);
   }
 }

@@ -50,14 +50,14 @@ export function beginTrace(
 
 /** Ends a trace, whatever the tracer does. */
 export function endTrace(trace: Trace, failure?: { readonly error: unknown }): void {
-  quietly(() => failure === undefined ? trace.end() : trace.end(failure));
+  quietly(() => failure ? trace.end(failure) : trace.end());
 }
 
 async function runTraced<T>(
   trace: Trace | undefined,
   work: (trace: Trace | undefined) => Promise<T>,
 ): Promise<T> {
-  if (trace === undefined) return await work(undefined);
+  if (!trace) return await work(undefined);
   try {
     const value = await inTrace(trace, () => work(trace));
     endTrace(trace);
@@ -98,7 +98,7 @@ export function togetherOf(
 ): Described {
   const { dialect } = client;
   const [first, ...others] = sources;
-  if (first !== undefined && others.length === 0) return statementOf(client, first);
+  if (first && others.length === 0) return statementOf(client, first);
   const call: TracedCall = {
     kind,
     dialect,
@@ -130,7 +130,7 @@ export function tellAttempt(
   overtaken = false,
 ): void {
   const { trace } = operation;
-  if (trace === undefined) return;
+  if (!trace) return;
   const elapsedMs = Math.max(0, operation.now - operation.attemptBeganAt);
   quietly(() =>
     trace.attempted({ endpoint: declaredId(endpoint.id), elapsedMs, outcome, overtaken })

@@ -29,10 +29,10 @@ export function classifyFailure(
   running?: Running,
 ): Outcome {
   // The failure was judged already, with knowledge of the statement and the database.
-  if (failure.judged !== undefined) return failure.judged;
+  if (failure.judged) return failure.judged;
   if (isOtherRequestIo(failure)) return judgeOtherRequestIo(failure);
   const judged = isFull(failure) ? FULL : byOrigin(failure, dialect);
-  const outcome = running === undefined ? judged : allowPartialCommit(judged, failure, running);
+  const outcome = running ? allowPartialCommit(judged, failure, running) : judged;
   const { retryAfterMs } = failure;
   return retryAfterMs === undefined ? outcome : { ...outcome, retryAfterMs };
 }

@@ -14,7 +14,7 @@ export function detailsOfFailure(
   failure: Failure | undefined,
   secrets?: Secrets,
 ): ReportedErrorFields {
-  if (failure === undefined || failure.code === undefined) return {};
+  if (!failure || failure.code === undefined) return {};
   if (failure.origin === "network") return { networkCode: failure.code };
   // A code of holdfast's own, here or in another process, is none of the database's.
   const isOurs = failure.judged !== undefined && failure.report === undefined;
@@ -30,7 +30,7 @@ export function detailsOfFailure(
 
 /** What ended a connection, as the `cause` of an error: the database's error, or the network's with its `code`. */
 export function causeOf(failure: Failure | undefined, secrets?: Secrets): Error | undefined {
-  if (failure === undefined) return undefined;
+  if (!failure) return undefined;
   const message = redact(failure, secrets);
   const fields = detailsOfFailure(failure, secrets);
   return fields.sqlState === undefined

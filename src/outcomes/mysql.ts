@@ -36,7 +36,7 @@ export function judgeMysql(failure: Failure): Outcome {
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
   // Vitess limits the writers that wait for one row.
   if (/^[^']*hot row protection/.test(failure.message)) return LACKS_RESOURCE;
-  if (known !== undefined) return known;
+  if (known) return known;
   // A plain error leaves the connection open. An unknown one with a closed connection is a disconnect.
   return failure.connection === "broken" || code === undefined ? DISCONNECTED : STATEMENT;
 }

@@ -21,7 +21,7 @@ import { DISCONNECTED, READ_ONLY } from "./outcome.ts";
 export function judgePostgres(failure: Failure): Outcome {
   const { code = "" } = failure;
   const ofPooler = judgePooler(failure);
-  if (ofPooler !== undefined) return ofPooler;
+  if (ofPooler) return ofPooler;
   if (failure.phase === "connecting") {
     const ofNeon = code === "XX000" ? judgeNeonLogin(failure.message) : undefined;
     return ofNeon ?? lookUp(loginErrors(), code);

@@ -65,7 +65,7 @@ export class Bulkhead {
     // No more than can run: the next quick statement would wait behind all that are in the pool's queue.
     while (this.#admitted.size < permits.allowed && this.#hasRoom(clock.now())) {
       const waiter = this.heldBack.next();
-      if (waiter === undefined) return;
+      if (!waiter) return;
       permits.heldBack--;
       this.#admitted.add(waiter);
       // The last connection first serves the quick statements that wait.

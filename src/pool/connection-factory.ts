@@ -119,7 +119,7 @@ export class ConnectionFactory {
     const isCold = !isAnyUsable(leases);
     if (isCold) this.#refuseAll(pause.failure, pause.at);
     const newest = waiters.at(permits.waiting - 1);
-    if (newest === undefined) return;
+    if (!newest) return;
     const isUrgent = isCold || newest.waitsSince > pause.at && this.#servedAt < pause.at;
     const dueAt = isUrgent ? pause.until : this.#pausedUntil;
     if (now < dueAt) return this.#growLater(now, dueAt);
@@ -132,7 +132,7 @@ export class ConnectionFactory {
     const { permits, leases, waiters, counts, limits } = this.#host;
     if (permits.waiting === 1 && waiters.at(0)?.wasRefused && leases.size > 0) return;
     const now = this.#host.clock.now();
-    if (counts.fullPause !== undefined && permits.waiting > 0) {
+    if (counts.fullPause && permits.waiting > 0) {
       return this.#growAtFullServer(counts.fullPause, now);
     }
     const isPausing = now < this.#pausedUntil;
@@ -156,7 +156,7 @@ export class ConnectionFactory {
     // After a refusal a connect is tried although no caller waits. So it is known whether new connections can be opened
     // before they are needed, and before the open ones may be closed.
     const isTestWorthIt = counts.refusal !== undefined && !counts.isFull && keeps &&
-      earlyReads === undefined && leases.size > 0 && permits.connecting === 0;
+      !earlyReads && leases.size > 0 && permits.connecting === 0;
     if (wanted === 0 && !isForCallers && isTestWorthIt) {
       void this.connect("callers waited");
     }
@@ -178,7 +178,7 @@ export class ConnectionFactory {
     const { permits } = this.#host;
     if (!(this.#waitedMs >= ENOUGH_WAITED_MS) || this.#waitedMs === Infinity) return;
     // A request's first caller waits for a whole connect, which is no reason for a second one.
-    if (this.#host.earlyReads !== undefined && permits.waiting === 0) return;
+    if (this.#host.earlyReads && permits.waiting === 0) return;
     if (permits.connecting > 0 || !this.#mayOpenSpare(now)) return;
     this.#waitedMs = Infinity;
     void this.connect("callers waited");
@@ -212,12 +212,12 @@ export class ConnectionFactory {
    */
   #waitLeftMs(place: number, now: number): number {
     const waiter = this.#host.waiters.at(place);
-    if (!this.#host.keeps || waiter === undefined) return 0;
+    if (!this.#host.keeps || !waiter) return 0;
     return waiter.waitsSince + Math.min(this.#host.counts.connectMs ?? Infinity, MAX_WAIT_MS) - now;
   }
 
   #growLater(now: number, dueAt: number): void {
-    if (this.#growTimer !== undefined && this.#growAt <= dueAt) return;
+    if (this.#growTimer && this.#growAt <= dueAt) return;
     this.#growTimer?.cancel();
     this.#growAt = dueAt;
     const { clock, permits } = this.#host;

@@ -47,14 +47,14 @@ export class EarlyReads {
     return {
       send: (connection) => {
         const waiter = maySend ? this.#send(connection) : undefined;
-        if (waiter === undefined) return false;
+        if (!waiter) return false;
         maySend = false;
         sent = { waiter, connection };
         return true;
       },
       end: () => {
         maySend = false;
-        if (sent === undefined) return;
+        if (!sent) return;
         const { waiter, connection } = sent;
         sent = undefined;
         this.#requeue(waiter, connection);
@@ -74,7 +74,7 @@ export class EarlyReads {
     // Only the first, so that calls begin in the order of their arrival.
     const waiter = waiters.at(0);
     const answer = waiter?.sendEarly?.(connection);
-    if (waiter === undefined || answer === undefined) return undefined;
+    if (!waiter || !answer) return undefined;
     permits.waiting--;
     waiters.take();
     this.waiters.add(waiter);

@@ -104,7 +104,7 @@ export class IdleConnections {
     const at = this.#leases.findLastIndex(({ wasLent }) => wasLent);
     if (at >= 0) this.#leases.push(...this.#leases.splice(at, 1));
     const lease = this.take();
-    if (lease !== undefined) lease.wasLent = true;
+    if (lease) lease.wasLent = true;
     return lease;
   }
 
@@ -129,7 +129,7 @@ export class IdleConnections {
   /** Starts the sweeps for old connections, if there can be any. */
   watch(): void {
     const { idleTimeoutMs, maxLifetimeMs, min } = this.#host.limits;
-    if (this.#timer !== undefined || this.#host.isClosed) return;
+    if (this.#timer || this.#host.isClosed) return;
     const now = this.#host.clock.now();
     const next = this.#leases.find(({ idleSince }) => idleSince + idleTimeoutMs > now);
     const everyMs = Math.min(
@@ -173,7 +173,7 @@ export class IdleConnections {
     const kept = this.#host.watch.keepsOne?.() === true ? this.newest : undefined;
     this.clear("idle", (lease) => lease.idleSince <= limit && lease !== kept, spare);
     // No caller needs it now, so it must not keep the process alive.
-    if (kept !== undefined && kept.idleSince <= limit) setRef(kept, false);
+    if (kept && kept.idleSince <= limit) setRef(kept, false);
     this.#host.ended();
   }
 

@@ -39,7 +39,7 @@ export class IdleSessions implements SessionSource {
   /** Keeps the connection's session, if it has one. A session has the lifetime of the connection that opened it. */
   keep({ connection, expiresAt }: Lease, now: number): void {
     const session = connection.detachSession?.();
-    if (session === undefined) return;
+    if (!session) return;
     expiresAt = this.#expiries.get(session) ?? expiresAt;
     this.#expiries.set(session, expiresAt);
     const invocation = this.#place.invocation?.();

@@ -44,34 +44,34 @@ export abstract class LeaseHolder {
 
   /** Calls `onEnd` if the connection is lost before `setBusy`, or is still idle at the time `until`. */
   protected setIdle(until: number, onEnd: (isTimeout?: boolean) => void): void {
-    if (this.lease === undefined) return;
+    if (!this.lease) return;
     const { connection } = this.lease;
     this.#onIdleEnd = onEnd;
     connection.onLost = () => onEnd();
     // Its end came with the last answer, while nobody listened. The caller gets that answer first.
     if (!connection.usable) this.clock.after(0, () => connection.onLost?.());
     this.#idleUntil = until;
-    if (this.#idleTimer === undefined) this.#checkIdle();
+    if (!this.#idleTimer) this.#checkIdle();
   }
 
   /** If the connection is lost during a statement, the statement's own error reports it. */
   protected setBusy(): void {
     this.#idleUntil = Infinity;
-    if (this.lease !== undefined) this.lease.connection.onLost = undefined;
+    if (this.lease) this.lease.connection.onLost = undefined;
   }
 
   /** Returns the connection to the pool as it is, unless it is tainted. */
   protected giveBack(): void {
     const { isTainted } = this;
     const lease = this.detach();
-    if (lease !== undefined) this.pool.release(lease, !isTainted, this.clock.now());
+    if (lease) this.pool.release(lease, !isTainted, this.clock.now());
   }
 
   /** Rolls back an open transaction, clears the session, and returns the connection to the pool; or closes it. Never rejects. */
   protected async reset(dialect: Dialect, bound: Bound, isOpen = false): Promise<void> {
     const { isTainted, needsReset, mayHaveSet } = this;
     const lease = this.detach();
-    if (lease === undefined) return;
+    if (!lease) return;
     const { pool } = this, { connection } = lease, { sharesLocks } = pool;
     const rollBack = () => sendText(connection, "rollback");
     if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
@@ -85,7 +85,7 @@ export abstract class LeaseHolder {
   /** Closes the connection at once: what was not committed on it is undone. */
   protected destroy(because: CloseReason): void {
     const lease = this.detach();
-    if (lease !== undefined) this.pool.destroy(lease, because);
+    if (lease) this.pool.destroy(lease, because);
   }
 
   /** Forgets the connection and its state. `undefined`: a failed attempt has closed it already. */

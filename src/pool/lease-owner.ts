@@ -38,11 +38,11 @@ export abstract class LeaseOwner implements Owner {
     // The server behind the address may have changed, and the retry would fail as the first attempt did.
     if (operation.attempts > 1 && this.isRetired) void this.check(true);
     const lease = pool === this.pool ? pool.takeValidated(now, this) : undefined;
-    if (lease !== undefined) return heldBy(lease, waiter, now);
+    if (lease) return heldBy(lease, waiter, now);
     if (pool !== this.pool) return pool.acquire(waiter, now);
     void this.returned().then(() => {
       const next = waiter.isSettled ? undefined : this.acquire(waiter, pool.clock.now());
-      if (next !== undefined) waiter.granted(next);
+      if (next) waiter.granted(next);
     });
     return undefined;
   }
@@ -59,9 +59,9 @@ export abstract class LeaseOwner implements Owner {
   /** Whether other callers wait, and no connection can be opened for them. */
   protected get isAwaited(): boolean {
     const { pool } = this;
-    if (pool === undefined) return false;
+    if (!pool) return false;
     const { waiting, connecting, checking, allowed } = pool.permits;
-    if (pool.counts.refusal !== undefined) return waiting > 0;
+    if (pool.counts.refusal) return waiting > 0;
     return waiting > connecting + checking && pool.size >= allowed;
   }
 
@@ -79,7 +79,7 @@ export abstract class LeaseOwner implements Owner {
   }
 
   protected disown(): void {
-    if (this.lease !== undefined) this.lease.owner = undefined;
+    if (this.lease) this.lease.owner = undefined;
     if (this.#signal) this.pool?.abortListeners.delete(this.#signal, this.#listener);
     this.lease = undefined;
     this.pool = undefined;
@@ -89,7 +89,7 @@ export abstract class LeaseOwner implements Owner {
   /** Closes the connection, because its server is no longer the right one. */
   protected cut(): void {
     const { pool, lease } = this;
-    if (pool === undefined || lease === undefined) return;
+    if (!pool || !lease) return;
     pool.takeIdle(this);
     this.keeps("role changed");
     lease.connection.destroy();

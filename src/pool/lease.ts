@@ -132,7 +132,7 @@ export interface ConnectionOwner {
 export function replaceable({ permits, counts }: ConnectionOwner): number {
   const { refusal } = counts;
   // A full server needs the places of idle connections.
-  if (refusal === undefined || counts.isFull) return Infinity;
+  if (!refusal || counts.isFull) return Infinity;
   return sizeOf(permits) - permits.connecting < permits.most ? 0 : 1;
 }
 

@@ -29,6 +29,6 @@ export function nextFree(
     };
     const waiter: Waiter = { waitsSince: 0, wasRefused, granted, refused: () => granted() };
     const lease = pool.acquire(waiter, bound.clock.now());
-    if (lease !== undefined) granted(lease);
+    if (lease) granted(lease);
   });
 }

@@ -48,7 +48,7 @@ export async function openConnection(
   const timeoutMs = bound.limitMs;
   const options = waitUntil === undefined ? { timeoutMs } : { timeoutMs, waitUntil };
   // Over HTTP each call connects.
-  if ((connector.connect as ImmediateConnect).isImmediate === true) {
+  if ((connector.connect as ImmediateConnect).isImmediate) {
     return await connector.connect(options);
   }
   const controller = new AbortController();

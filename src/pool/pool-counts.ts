@@ -131,6 +131,6 @@ export function poolStats(
     pipelined: counts.pipelined,
     closed: { ...counts.closed },
     acquire: { waited: counts.waited, totalMs: counts.waits.totalMs, p50Ms, p99Ms },
-    ...(refusal === undefined ? {} : { refused: refusal.code ?? "unknown" }),
+    ...(refusal ? { refused: refusal.code ?? "unknown" } : {}),
   };
 }

@@ -128,7 +128,7 @@ export class PoolProxyClient extends LeaseHolder {
   }
 
   #throwIfEnded(): void {
-    if (this.#end !== undefined) throw this.#end;
+    if (this.#end) throw this.#end;
   }
 
   #begin(): void {
@@ -190,13 +190,13 @@ export class PoolProxyClient extends LeaseHolder {
       waiter = { waitsSince: 0, granted: hold, refused };
     });
     const lease = pool.acquire(waiter, clock.now());
-    if (lease !== undefined) {
+    if (lease) {
       this.lease = lease;
       return Promise.resolve(lease);
     }
     return withTimeout(granted, { clock, limitMs, cancels: this.#cancels }, () => {
       pool.forget(waiter);
-      if (this.#end !== undefined) return this.#end;
+      if (this.#end) return this.#end;
       // One may have been granted in this very turn.
       this.giveBack();
       if (isCold(pool.permits)) return noFirstConnection(limitMs);
@@ -206,7 +206,7 @@ export class PoolProxyClient extends LeaseHolder {
   }
 
   #finish(code: string, message: string): void {
-    if (this.#end !== undefined) return;
+    if (this.#end) return;
     this.#end = networkFailure("connecting", message, code);
     cancelAll(this.#cancels);
     this.destroy(this.#isBusy ? "abandoned" : "transaction lost");

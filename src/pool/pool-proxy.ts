@@ -96,7 +96,7 @@ export class PoolProxy {
    */
   probe<T>(what: string, ask: (connection: Connection) => Promise<T>): Promise<T> {
     const joined = this.#next.get(what);
-    if (joined !== undefined) return joined as Promise<T>; // the key names the same question
+    if (joined) return joined as Promise<T>; // the key names the same question
     const probe = this.#lastProbe.then(() => {
       this.#next.delete(what);
       return this.#probeNow(ask);
@@ -113,7 +113,7 @@ export class PoolProxy {
   async #probeNow<T>(ask: (connection: Connection) => Promise<T>): Promise<T> {
     const endsAt = this.terms.clock.now() + this.#probeLimitMs;
     const idle = this.pool.takeIdle();
-    if (idle !== undefined) {
+    if (idle) {
       try {
         const told = await this.#within(ask(idle.connection), endsAt);
         this.pool.putBack(idle, this.terms.clock.now());

@@ -119,7 +119,7 @@ export class Pool implements PoolParts {
     if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) return undefined;
     if (admitted === "now") {
       const idle = this.takeValidated(now);
-      if (idle !== undefined) return heldBy(idle, waiter, now);
+      if (idle) return heldBy(idle, waiter, now);
     }
     if (this.isClosed) waiter.refused(poolClosed());
     else if (admitted === "refuse") waiter.refused(queueFull(this.permits));
@@ -162,7 +162,7 @@ export class Pool implements PoolParts {
   /** Takes an idle connection if there is one; it is in use until it is returned. */
   takeIdle(by?: Owner | "probe"): Lease | undefined {
     const lease = this.#idle.take(by);
-    if (lease === undefined) return undefined;
+    if (!lease) return undefined;
     lease.state = "inUse";
     countUse(this.permits);
     return lease;
@@ -400,7 +400,7 @@ export class Pool implements PoolParts {
       const now = this.clock.now();
       if (!mayValidate(this.permits) && this.isIdleInDoubt) break;
       const lease = this.takeValidated(now);
-      if (lease !== undefined) this.putBack(lease, now);
+      if (lease) this.putBack(lease, now);
     }
     this.#factory.grow();
     if (this.permits.idle > 0) { for (const { owner } of this.leases) owner?.review(); }
@@ -435,7 +435,7 @@ export class Pool implements PoolParts {
     if (lease.owner) return this.#idle.put(lease);
     const { permits } = this;
     const next = permits.inUse < permits.allowed ? this.waiters.next() : undefined;
-    if (next !== undefined) {
+    if (next) {
       permits.waiting--;
       lease.state = "inUse";
       countUse(permits);
@@ -454,7 +454,7 @@ export class Pool implements PoolParts {
    */
   takeValidated(now: number, by?: Owner): Lease | undefined {
     const lease = this.takeIdle(by);
-    if (lease === undefined || !this.#idle.isInDoubt(lease, now)) return lease;
+    if (!lease || !this.#idle.isInDoubt(lease, now)) return lease;
     this.permits.inUse--;
     void this.#idle.validate(lease);
     return undefined;
@@ -462,7 +462,7 @@ export class Pool implements PoolParts {
 
   #endHold(lease: Lease, how: "finished" | "cutOff", now: number): void {
     const { holder, heldAt } = lease;
-    if (holder === undefined) return;
+    if (!holder) return;
     lease.holder = undefined;
     const { permits, waiters, bulkhead: { heldBack } } = this;
     if (permits.waiting > 0) waiters[how](holder, heldAt, now);

@@ -46,7 +46,7 @@ export class RequestPool extends Pool {
   constructor(environment: RequestPoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     const { endpoint } = environment;
     // Statements that a request starts together would otherwise wait for each other's logins.
-    const maxConnecting = limits.isMaxConnectingDefault === true
+    const maxConnecting = limits.isMaxConnectingDefault
       ? MAX_CONNECTIONS_PER_ENDPOINT
       : limits.maxConnecting;
     super(endpoint.connector, environment, { ...limits, maxConnecting }, watch);
@@ -73,7 +73,7 @@ export class RequestPool extends Pool {
 
   override acquire(waiter: Waiter, now: number): Lease | undefined {
     const lease = super.acquire(waiter, now);
-    if (lease === undefined) this.#watchForSection(waiter);
+    if (!lease) this.#watchForSection(waiter);
     this.#updateMax();
     return lease;
   }
@@ -101,7 +101,7 @@ export class RequestPool extends Pool {
 
   /** The code that has pinned a connection may wait for another call. In a critical section, any connection may be held up. */
   #updateMax(): void {
-    let wanted = this.#suspended === undefined ? this.#maxUnpinned : Infinity;
+    let wanted = this.#suspended ? Infinity : this.#maxUnpinned;
     for (const { holder } of this.leases) {
       if (holder?.operation?.pinnedConnection !== undefined) wanted++;
     }
@@ -114,7 +114,7 @@ export class RequestPool extends Pool {
     const { sections } = this.#environment;
     sections?.ifInside(() => {
       const { size } = this;
-      if (this.#suspended === undefined) this.#suspendBefore(waiter, sections);
+      if (!this.#suspended) this.#suspendBefore(waiter, sections);
       if (this.size === size) this.connectNow();
     });
   }

@@ -75,7 +75,7 @@ export function sendText<R = Row>(
 /** Leaves the outcome in its request. Returns the last answer, or throws the failure. */
 export function endRequest(request: RunRequest, outcome: StepsOutcome): Answer {
   request.outcome = outcome;
-  if (outcome.failure !== undefined) throw outcome.failure;
+  if (outcome.failure) throw outcome.failure;
   return outcome.answers.at(-1) as Answer; // one for each step
 }
 
@@ -90,7 +90,7 @@ async function sendSeveral(connection: Connection, request: RunRequest): Promise
     const warning = rows.findLast((answer) => answer.warning !== undefined)?.warning;
     return { rows, fields: [], rowsAffected: 0, ...warning && { warning } };
   }
-  if (terms !== undefined && connection.runBatch) {
+  if (terms && connection.runBatch) {
     const statements = steps.map((step) => ({ text: step.text, params: step.params }));
     const rows = [...await connection.runBatch(statements, terms, options)];
     return { rows, fields: [], rowsAffected: 0 };

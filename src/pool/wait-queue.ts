@@ -82,7 +82,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     if (this.size === 0) this.#reset();
     const startedAt = waiter.operation?.startedAt ?? Infinity;
     const last = startedAt < waiter.waitsSince ? super.at(super.size - 1)?.operation : undefined;
-    if (last === undefined || last.startedAt <= startedAt) return super.add(waiter);
+    if (!last || last.startedAt <= startedAt) return super.add(waiter);
     // A retry, or a call that has waited for its endpoint, keeps the place of its arrival.
     this.insert(waiter, ({ operation }) => (operation?.startedAt ?? -Infinity) > startedAt);
   }
@@ -162,7 +162,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   /** A caller was cut off by its deadline or its signal while it held a connection. */
   cutOff({ operation, waitsSince }: Queued, heldAt: number, now: number): void {
-    if (operation === undefined) return;
+    if (!operation) return;
     const waitedMs = heldAt - waitsSince;
     const hasWaited = waitedMs > now - heldAt;
     const wasBlocked = this.#blocked.has(operation.plan?.cost);
@@ -229,7 +229,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   /** For how long a caller keeps its place. */
   #targetMs({ operation }: Queued): number {
-    if (operation === undefined) return Infinity;
+    if (!operation) return Infinity;
     const { timeoutMs, plan } = operation;
     const isBlocked = this.#mayBeBlocked(plan?.cost);
     // Nothing is gained by deferring a statement that is far quicker than those which fill the pool.

@@ -46,7 +46,7 @@ export function pickBest(
   for (const [index, tier] of tiers.entries()) {
     for (const member of tier) {
       const endpoint = endpoints.get(member.endpoint.id);
-      if (endpoint === undefined) continue;
+      if (!endpoint) continue;
       const server = describeServer(client, endpoint, now);
       const rank = ranking(server, endpoint, operation);
       if (rank === RANK.unavailable) continue;
@@ -60,7 +60,7 @@ export function pickBest(
   }
   if (best.length === 0) return undefined;
   const candidates = best.length > 1 ? afterSlowStart(client, best, now) : best;
-  if (preselected !== undefined && candidates.includes(preselected.member)) return preselected;
+  if (preselected && candidates.includes(preselected.member)) return preselected;
   draw.now = now;
   const member = client.settings.balance.pick(candidates, draw);
   draw.turn++;

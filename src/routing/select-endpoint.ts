@@ -40,7 +40,7 @@ export function selectEndpoint(
   if (client.ejections > 0) sweepIfDue(client, operation.now);
   const tiers = tiersFor(client, operation);
   const chosen = pickBest(client, tiers, operation);
-  if (chosen === undefined) return whyNoEndpoint(client, tiers, operation.now);
+  if (!chosen) return whyNoEndpoint(client, tiers, operation.now);
   noteChosen(client, chosen, operation);
   operation.epoch = client.topology.epoch;
   if (operation.mayWrite) operation.safety = isOnlyReplica(chosen.member) ? "read" : "write";
@@ -58,7 +58,7 @@ export function selectHedgeEndpoint(
   isSilent: boolean,
 ): HealthEndpoint | undefined {
   const { callsUnknown } = operation.plan.classification;
-  const takesOldRows = operation.bookmark === undefined &&
+  const takesOldRows = !operation.bookmark &&
     operation.preference.maxLagMs === undefined;
   const chosen = pickBest(client, tiersFor(client, operation), operation, (server, one) => {
     const isUnfit = rankFor(server, one, operation) >= RANK.tried ||
@@ -67,7 +67,7 @@ export function selectHedgeEndpoint(
       (isPresumed(one) && !takesOldRows) || (callsUnknown === true && !isOnlyReplica(one.member));
     return isUnfit ? RANK.unavailable : server.rank;
   });
-  if (chosen === undefined || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) {
+  if (!chosen || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) {
     return undefined;
   }
   noteChosen(client, chosen, operation);

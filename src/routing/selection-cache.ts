@@ -35,12 +35,12 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
     tiers = byLagAge(client, need, tiers);
   }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
-  if (bookmark === undefined || bookmark.isDropped || work === "write") return tiers;
+  if (!bookmark || bookmark.isDropped || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, (member) => {
     const { endpoint: { id }, role, said: lastReport } = member;
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined || (role === "unknown" && !bookmark.check)) return "lacks";
+    if (!endpoint || (role === "unknown" && !bookmark.check)) return "lacks";
     // Also if another server at its address has the bookmark: the call may well reach the late one again.
     if (laggingReplicas.includes(id)) {
       const hasCaughtUp = lastReport !== undefined && lastReport.at > laggedAt &&
@@ -60,7 +60,7 @@ export function takesLoneReplica(
   { topology, settings }: RoutingClient,
   { work, preference, bookmark, mayOnlyRead, now }: RoutingRequest,
 ): boolean {
-  if (bookmark !== undefined || loneReplica(topology) === undefined) return false;
+  if (bookmark || !loneReplica(topology)) return false;
   const isForPrimary = preference.mode === "primary";
   if (isForPrimary && preference !== settings.readPreference) return false;
   if (preference.maxLagMs !== undefined) return false;

@@ -38,7 +38,7 @@ const MAX_PASSED = 8;
  */
 export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
   const { positionQueries } = scope.pending;
-  if (positionQueries.underway === undefined) {
+  if (!positionQueries.underway) {
     positionQueries.underway = ask(scope).finally(() => positionQueries.underway = undefined);
     return positionQueries.underway;
   }
@@ -71,10 +71,10 @@ export function presumedPrimary(client: SessionClient): FailoverEndpoint | undef
 /** Opens the first connection to a primary that has not reported yet: its login brings the report. `false`: that failed. */
 export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
   const endpoint = presumedPrimary(scope.client);
-  if (endpoint?.connector.runsSteps !== true || endpoint.member.said !== undefined) return true;
+  if (endpoint?.connector.runsSteps !== true || endpoint.member.said) return true;
   endpoint.roleCheck.isWanted = true;
   const lease = await takeLease(scope, endpoint).catch(() => undefined);
-  if (lease === undefined) return false;
+  if (!lease) return false;
   scope.poolOf(endpoint).putBack(lease, scope.runtime.clock.now());
   await scope.pending.probes.get(endpoint);
   return true;
@@ -82,12 +82,12 @@ export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
 
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const endpoint = presumedPrimary(scope.client);
-  if (endpoint === undefined || scope.over) return "noPrimary";
+  if (!endpoint || scope.over) return "noPrimary";
   if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
   const { clock } = scope.runtime;
   try {
     const lease = await takeLease(scope, endpoint);
-    if (lease === undefined) return "unreachable";
+    if (!lease) return "unreachable";
     const pool = scope.poolOf(endpoint);
     if (lease.connection.place === undefined) pool.putBack(lease, clock.now());
     else {
@@ -102,7 +102,7 @@ async function ask(scope: SessionScope): Promise<PositionAnswer> {
         return "unreachable";
       }
       pool.release(lease, true, clock.now());
-      if (place !== undefined) return notePrimary(scope, endpoint, lease, place);
+      if (place) return notePrimary(scope, endpoint, lease, place);
     }
     endpoint.reportsNoPosition = endpoint.member.role;
     return "untold";
@@ -127,7 +127,7 @@ export function notePrimary(
   const isRight = isKnown ? place.timeline >= timeline : topology.system === undefined;
   const isPrimary = place.role === "primary" && isRight;
   // A replica, an old primary that came back, or a primary that the topology does not know yet.
-  if (!isPrimary || (topology.generations === true && place.timeline !== generationOf(topology))) {
+  if (!isPrimary || (topology.generations && place.timeline !== generationOf(topology))) {
     scope.keep(requestCheck(scope, endpoint));
   }
   if (!isPrimary) return "noPrimary";
@@ -152,11 +152,11 @@ function recordPrimary(client: SessionClient, place: ReplicationPosition): void 
     ...place,
     timelineSince: Math.min(timelineSince, before?.timelineSince ?? Infinity),
   };
-  if (before === undefined) history.passed = [];
+  if (!before) history.passed = [];
   const at = client.runtime.clock.now();
   const last = history.passed.at(-1);
   const apartMs = 2 * client.settings.session.pinAfterWriteMs / MAX_PASSED;
-  if (last === undefined || (position > last.position && at - last.at >= apartMs)) {
+  if (!last || (position > last.position && at - last.at >= apartMs)) {
     history.passed = [...history.passed.slice(1 - MAX_PASSED), { position, at }];
   }
   learnTimelines(client);
@@ -180,7 +180,7 @@ async function takeLease(
     };
     waiter = { waitsSince: 0, granted, refused };
     const idle = pool.acquire(waiter, scope.runtime.clock.now());
-    if (idle !== undefined) waiter.granted(idle);
+    if (idle) waiter.granted(idle);
   });
   const { pool: { acquireTimeoutMs }, probe: { doubtAfterMs } } = scope.client.settings;
   const lookMs = Math.min(REPLACEMENT_CHECK_MS, acquireTimeoutMs);
@@ -189,7 +189,7 @@ async function takeLease(
   while (stalledMs < acquireTimeoutMs) {
     const served = pool.counts.waited;
     const end = await wait(scope, undefined, lookMs, answered);
-    if (lease !== undefined) return lease;
+    if (lease) return lease;
     if (end !== "late" || !isWriter(endpoint.member)) break;
     stalledMs = pool.counts.waited === served ? stalledMs + lookMs : 0;
     const quietMs = Math.min(stalledMs, scope.runtime.clock.now() - pool.progressAt);

@@ -91,14 +91,14 @@ export class OwnWrites {
 
   /** Whether the session has written nothing and has no bookmark. */
   get isEmpty(): boolean {
-    return this.#written === 0 && this.#bookmark === undefined && !this.#isPinned();
+    return this.#written === 0 && !this.#bookmark && !this.#isPinned();
   }
 
   /** Adds a bookmark whose writes have to be visible as well. They had been made at `writtenAt`. */
   take(bookmark: Bookmark, writtenAt: number): void {
     this.#followCluster();
     const before = this.#bookmark;
-    if (before !== undefined && before.timeline < bookmark.timeline) this.#addEarlier(before);
+    if (before && before.timeline < bookmark.timeline) this.#addEarlier(before);
     const { system, timeline, position } = later(before, bookmark);
     const pinnedUntil = Math.max(before?.pinnedUntil ?? -Infinity, writtenAt + this.#pinMs);
     this.#bookmark = { system, timeline, position, pinnedUntil };
@@ -116,7 +116,7 @@ export class OwnWrites {
    */
   note(isDoubtful: boolean, usual: ReadPreference): void {
     // What a replica has committed was no write.
-    if (!isDoubtful && loneReplica(this.#client.topology) !== undefined) return;
+    if (!isDoubtful && loneReplica(this.#client.topology)) return;
     this.#followCluster();
     this.#written++;
     if (this.shared) {
@@ -189,7 +189,7 @@ export class OwnWrites {
 
   /** Whether the present primary has the session's writes. */
   async check(): Promise<WritesState> {
-    if (this.#written === 0 && this.#bookmark === undefined) return this.#settled;
+    if (this.#written === 0 && !this.#bookmark) return this.#settled;
     const isCovered = this.#covered === this.#written;
     const primary =
       await (isCovered ? askAnyPrimary(this.#scope()) : this.#updateBookmark(askAnyPrimary));
@@ -224,7 +224,7 @@ export class OwnWrites {
     this.#history = history;
     this.#hasNoPositions = false;
     if (this.shared) this.shared.covered = undefined;
-    if (last === undefined) return;
+    if (!last) return;
     const { timeline, primary = { timeline, position: Infinity } } = history;
     const isLost = isRestored && timeline > 0 &&
       stateOfWrites(last, primary, history.forks) === "lost";
@@ -239,7 +239,7 @@ export class OwnWrites {
   /** A position on this timeline says nothing of a write on an earlier one. */
   #coverUpTo(timeline: number): void {
     const write = this.#uncovered;
-    if (write === undefined || write.timeline >= timeline || timeline === 1) return;
+    if (!write || write.timeline >= timeline || timeline === 1) return;
     // Before the first health check no timeline is known. A failover takes longer than this.
     const isJustNow = this.#client.runtime.clock.now() - this.#writtenAt < FAILOVER_MS;
     if (write.timeline > 0 || !isJustNow) this.#addEarlier(write);

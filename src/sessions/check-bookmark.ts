@@ -35,7 +35,7 @@ export function isCurrent({ client }: SessionScope, bookmark: Bookmark): boolean
   const { system, timeline, primary } = client.replicationPositions.history;
   const { decision, lastPrimary } = client.topology;
   // The store's record does not show that the primary's address still leads there.
-  if (decision !== undefined && (lastPrimary ?? primary) === undefined) return false;
+  if (decision && (lastPrimary ?? primary) === undefined) return false;
   return system === bookmark.system && timeline >= bookmark.timeline;
 }
 
@@ -111,7 +111,7 @@ export function writtenBy(scope: SessionScope, bookmark: Bookmark): number {
     (timeline === bookmark.timeline && position >= bookmark.position)
   );
   // For the next session with this bookmark.
-  if (passed === undefined && [...endpoints.values()].some(hasNoPosition)) {
+  if (!passed && [...endpoints.values()].some(hasNoPosition)) {
     scope.keep(askPrimary(scope));
   }
   return passed?.at ?? runtime.clock.now();

@@ -65,9 +65,9 @@ export function deferStatement<T>(
     throw new UsageError(NESTED, { executed: "unknown" });
   }, (error) => {
     if (caller !== undefined) addFrames(error, caller);
-    if (isQuiet === true) result.catch(() => {});
+    if (isQuiet) result.catch(() => {});
   });
-  if (own === undefined) return result;
+  if (!own) return result;
   result[NEST] = () => {
     result.catch(() => {});
     state ??= "nested";

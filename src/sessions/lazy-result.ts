@@ -48,7 +48,7 @@ function bind<T>(run: InSession, target: T, names: PropertyKey[], ofResult?: str
     if (typeof method !== "function") continue;
     const value = (...args: unknown[]): unknown => {
       const result = run(() => method.apply(target, args));
-      return ofResult === undefined ? result : bind(run, result, ofResult);
+      return ofResult ? bind(run, result, ofResult) : result;
     };
     Reflect.defineProperty(target as object, name, { value, configurable: true, writable: true });
   }

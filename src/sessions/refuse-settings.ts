@@ -18,7 +18,7 @@ export function refuseSettings({ endpoints }: CallClient, { control, classificat
       { endpoint: id },
     );
   }
-  if (control?.movesBoundary !== true) return;
+  if (!control?.movesBoundary) return;
   if (classification.statements === 1 && !(control.endsOther && control.leavesOpen)) return;
   throw new UsageError(
     "A session's role and settings end with each transaction, and this text begins or ends one beside other work. " +

@@ -14,11 +14,11 @@ import type { SessionClient } from "./state.ts";
 /** Raises the timeline of each replica that is found to follow the primary. */
 export function learnTimelines({ replicationPositions, endpoints, topology }: SessionClient): void {
   const { primary } = replicationPositions.history;
-  if (primary === undefined) return;
+  if (!primary) return;
   const { system, timeline, position, timelineSince = Infinity } = primary;
   const hasRival = topology.members.some((member) =>
     member.role === "outdated" && member.said?.report.role === "primary" &&
-    member.absence === undefined
+    !member.absence
   );
   if (hasRival) return;
   for (const { positions } of endpoints.values()) {

@@ -54,9 +54,9 @@ export function inSession<Args extends unknown[], T>(
   session?: object,
 ): (...args: Args) => T {
   return (...args) =>
-    client.currentSession === undefined
-      ? listener(...args)
-      : client.currentSession.runAs(session, () => listener(...args));
+    client.currentSession
+      ? client.currentSession.runAs(session, () => listener(...args))
+      : listener(...args);
 }
 
 /**

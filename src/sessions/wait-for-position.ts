@@ -65,11 +65,11 @@ export function awaitPosition(
   operation: SessionOperation,
 ): Promise<void> | undefined {
   const { bookmark } = operation;
-  if (bookmark === undefined || !isToAsk(endpoint, lease, operation)) return undefined;
+  if (!bookmark || !isToAsk(endpoint, lease, operation)) return undefined;
   const check = checkOf(endpoint, lease, operation, bookmark);
   operation.isPositionChecked = true;
   // On a pinned connection a transaction may be open, which only its connector knows.
-  if (hasNoPosition(endpoint) && operation.pinnedConnection?.lease === undefined) {
+  if (hasNoPosition(endpoint) && !operation.pinnedConnection?.lease) {
     return Promise.reject(behind(endpoint));
   }
   if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return catchUp(lease, check);
@@ -82,7 +82,7 @@ export function awaitPosition(
     !mayHaveReplayed(client, endpoint, missedBookmark.bookmark);
   // So is one that has never answered: a question that fails in the check's transaction costs a pooler in statement mode
   // its connections.
-  const asksFirst = (wasLate || positions.size === 0) && operation.pinnedConnection === undefined;
+  const asksFirst = (wasLate || positions.size === 0) && !operation.pinnedConnection;
   return asksFirst ? catchUp(lease, check).then(sendWithCheck) : sendWithCheck();
 }
 
@@ -95,7 +95,7 @@ export function isToAsk(
   lease: Lease,
   { scope, scope: { client }, work, pinnedConnection, bookmark }: SessionOperation,
 ): boolean {
-  if (bookmark === undefined || bookmark.isDropped) return false;
+  if (!bookmark || bookmark.isDropped) return false;
   const isPinned = pinnedConnection?.lease !== undefined;
   if (isWriter(endpoint.member)) {
     return !!bookmark.check && !isPinned && !isCurrent(scope, bookmark);
@@ -105,7 +105,7 @@ export function isToAsk(
     return client.runtime.clock.now() < (bookmark.pinnedUntil ?? Infinity);
   }
   return isLent(endpoint, lease)
-    ? pinnedConnection?.isOpening !== true
+    ? !pinnedConnection?.isOpening
     : !hasReplayed(client, endpoint, lease, bookmark);
 }
 
@@ -117,7 +117,7 @@ function isLent({ member }: HealthEndpoint, { connection }: Lease): boolean {
 async function catchUp({ connection }: Lease, check: PositionCheck): Promise<void> {
   const { position, withinMs } = check;
   const failure = check.judge(await connection.place?.({ position, withinMs }));
-  if (failure !== undefined) throw failure;
+  if (failure) throw failure;
 }
 
 function checkOf(
@@ -135,7 +135,7 @@ function checkOf(
     withinMs: Math.min(patienceMs, remainingMs(operation, client.runtime.clock.now()) / 2),
     decline: () => behind(endpoint),
     judge: (told) => {
-      if (told === undefined) {
+      if (!told) {
         endpoint.reportsNoPosition = endpoint.member.role;
         return behind(endpoint);
       }

@@ -50,7 +50,7 @@ export function lastClaim(
   recipient?: Recipient,
 ): SentAlert | undefined {
   const claims = client.sharedState?.cached?.alerts;
-  if (claims === undefined) return undefined;
+  if (!claims) return undefined;
   const key = keyOf(client, alert, recipient);
   return claims.find((one) => one.key === key);
 }
@@ -63,7 +63,7 @@ function claimForAllSinks(
 ): SentAlert | undefined {
   const claim = recipient.delivery ? lastClaim(client, alert) : undefined;
   const own = lastClaim(client, alert, recipient);
-  if (claim === undefined || own === undefined) return claim;
+  if (!claim || !own) return claim;
   return own.phase === "resolved" && claim.agoMs < own.agoMs ? claim : undefined;
 }
 
@@ -117,7 +117,7 @@ export async function claimDelivery(
     () => undefined,
   );
   const sent = answer?.alerts?.find((one) => one.key === key);
-  if (answer === undefined || sent === undefined) return change;
+  if (!answer || !sent) return change;
   // While the store refuses writes, every new client would send the alert of a recorded outage.
   if (sent.by !== reporter || (answer.refusal && after !== undefined)) return undefined;
   return { ...change, id: digest([answer.origin, key, sent.number, sent.phase].join()) };

@@ -36,7 +36,7 @@ export function applySnapshot(
     applyRoles(client, sharedState, cached);
     for (const entry of withHosts(client, cached.endpoints)) {
       const endpoint = client.endpoints.get(entry.id);
-      if (endpoint === undefined) continue;
+      if (!endpoint) continue;
       endpoint.shared.changes = entry.changes ?? [];
       const open = openChange(endpoint.shared.changes);
       endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
@@ -66,7 +66,7 @@ export function applySnapshot(
 /** Applies the last snapshot to an endpoint that was added after it. */
 export function applyToNewEndpoint(client: SharingClient, { id }: SharingEndpoint): void {
   const { sharedState } = client;
-  if (sharedState?.cached === undefined) return;
+  if (!sharedState?.cached) return;
   translateAgain(client, sharedState);
   const { assignment } = sharedState.cached;
   if (assignment?.from === id || assignment?.to === id) sharedState.lastRoleCommand = undefined;
@@ -85,7 +85,7 @@ export function applyToOpenCircuit(
 ): void {
   const { cached } = sharedState;
   const entry = entryOf(sharedState, endpoint.id);
-  if (cached === undefined || entry === undefined || entry.phase === "isolated") return;
+  if (!cached || !entry || entry.phase === "isolated") return;
   if (!isFresh(sharedState, client.runtime.clock.now())) return;
   if (entry.held || entry.phase !== "closed") {
     applyCircuit(client, endpoint, entry, cached);
@@ -128,8 +128,8 @@ function applyCircuit(
   }
   // Slow start of all processes together: each sends the same share of its load, and the shares add
   // up to that of the whole.
-  if (ramp === undefined || isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
-  const isNew = endpoint.ramp === undefined;
+  if (!ramp || isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
+  const isNew = !endpoint.ramp;
   endpoint.ramp = ramp;
   if (isNew) {
     client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: ramp.overMs });

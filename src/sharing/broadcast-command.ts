@@ -21,9 +21,7 @@ export interface StrongShare extends SharedState {
 
 /** `undefined`: there is no store, or one that cannot broadcast. */
 export function strongShareOf({ sharedState }: SharingClient): StrongShare | undefined {
-  return sharedState !== undefined && isStrong(sharedState.store)
-    ? sharedState as StrongShare
-    : undefined;
+  return sharedState && isStrong(sharedState.store) ? sharedState as StrongShare : undefined;
 }
 
 /**
@@ -47,7 +45,7 @@ export async function broadcast(
  */
 export async function publish(client: SharingClient, command: Command): Promise<void> {
   const share = strongShareOf(client);
-  if (share === undefined) return;
+  if (!share) return;
   try {
     await broadcast(client, share, command);
   } catch {

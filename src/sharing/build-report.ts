@@ -97,10 +97,10 @@ function confirmedRoleOf(
 ): Pick<EndpointReport, "role"> {
   const { role, generation, confirmedAt } = member;
   // Only the primary's report shows whether a replica follows it.
-  const isJudged = mayBeOutdated !== true ||
+  const isJudged = !mayBeOutdated ||
     topology.members.some((one) => one.role === "primary" && one.said !== undefined);
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
-    (role === "primary" || (role === "replica" && member.claim === undefined));
+    (role === "primary" || (role === "replica" && !member.claim));
   if (!knowsRole) return {};
   return {
     role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
@@ -150,7 +150,7 @@ function mayCheck(
   { calledAt, cached }: SharedState,
   { connector, lastError }: SharingEndpoint,
 ): boolean {
-  if (closed || suspension?.stopsProbes === true || isLoginError(lastError)) return false;
+  if (closed || suspension?.stopsProbes || isLoginError(lastError)) return false;
   if (connector.scalesToZero !== true) return true;
   // The coordinator gets no calls, but it knows how many processes there are.
   if (runtime.coordinates === true) return (cached?.fleet ?? 0) > 0;
@@ -162,5 +162,5 @@ export function isFoundDown(endpoint: SharingEndpoint): boolean {
   const { circuit, shared } = endpoint;
   if (isLoginError(lastErrorOf(endpoint))) return false;
   if (circuit.phase === "open") return !circuit.isTold;
-  return circuit.phase === "halfOpen" && shared.adopted === undefined;
+  return circuit.phase === "halfOpen" && !shared.adopted;
 }

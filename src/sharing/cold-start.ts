@@ -31,7 +31,7 @@ const POLL_MS = 2;
  * Whether calls still wait for the shared state. Nearly always two comparisons. A client that had no call for a while is cold too: its state may be outdated, also by a failover.
  */
 export function isColdStart({ sharedState }: SharingClient, now: number): boolean {
-  if (sharedState === undefined || isFresh(sharedState, now)) return false;
+  if (!sharedState || isFresh(sharedState, now)) return false;
   // Calls do not wait for a store that has failed.
   if (!isStoreWell(sharedState)) return false;
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;
@@ -82,7 +82,7 @@ export function missingSharedState(
 export function awaitSharedState(scope: SharingScope, how?: "join"): Promise<void> | undefined {
   const { client, client: { sharedState }, runtime: { clock } } = scope;
   const now = clock.now();
-  if (sharedState === undefined || !isColdStart(client, now)) return undefined;
+  if (!sharedState || !isColdStart(client, now)) return undefined;
   const waits = how === "join" ? now < sharedState.coldUntil : requestSharedState(scope, now);
   return waits ? poll(scope) : undefined;
 }
@@ -97,14 +97,14 @@ async function poll(scope: SharingScope): Promise<void> {
 function logInAhead(operation: SharingOperation): void {
   const { scope, scope: { client }, work, pinnedConnection } = operation;
   const [first] = client.endpoints.values();
-  if (first?.connector.transport !== "socket" || pinnedConnection?.lease !== undefined) return;
+  if (first?.connector.transport !== "socket" || pinnedConnection?.lease) return;
   const ahead = { ...operation };
   const unmeasured = missingMeasurements(client, ahead);
-  if (unmeasured !== undefined) return scope.keep(awaitFacts(ahead, unmeasured));
+  if (unmeasured) return scope.keep(awaitFacts(ahead, unmeasured));
   const endpoint = pickBest(client, tiersFor(client, operation), operation) ??
     (first.member.role === "unknown" ? first : undefined);
   operation.preselected = endpoint;
-  if (endpoint === undefined) return;
+  if (!endpoint) return;
   if (work === "write" && client.endpoints.size > 1) endpoint.roleCheck.isWanted = true;
   void scope.poolOf(endpoint).growTowards(1, "first need");
 }

@@ -82,12 +82,12 @@ export function proposedDecisions(
 ): ReadonlyMap<string, Decision> {
   const { topology, topology: { decision, disputed } } = client;
   const nothing = new Map<string, Decision>();
-  if (cached === undefined || decision === undefined || disputed || !decides(client)) {
+  if (!cached || !decision || disputed || !decides(client)) {
     return nothing;
   }
   const record = recordIn(topology, cached.endpoints);
   const chosen = findMember(topology, decision.id);
-  if (chosen === undefined || !isConfirmedPrimary(chosen) || !isStorable(decision)) return nothing;
+  if (!chosen || !isConfirmedPrimary(chosen) || !isStorable(decision)) return nothing;
   const isRecorded = record.primary !== undefined &&
     isSamePrimary(topology, decision, record.primary);
   if (!isRecorded && isOlderThanRecord(chosen, record)) return nothing;
@@ -110,7 +110,7 @@ function unrecordedBars({ members }: Topology, record: DecisionRecord): Map<stri
   const bars = new Map<string, Decision>();
   for (const member of members) {
     const own = currentBar(member);
-    if (own !== undefined && isStorable(own) && lacksBar(record, member.endpoint.id, own)) {
+    if (own && isStorable(own) && lacksBar(record, member.endpoint.id, own)) {
       bars.set(member.endpoint.id, own);
     }
   }
@@ -127,7 +127,7 @@ function currentBar(
   { role, bar, system, said: lastReport, endpoint }: Member,
 ): Decision | undefined {
   const at = Math.max(bar?.at ?? -Infinity, lastReport?.at ?? -Infinity);
-  if (role === "foreign" && lastReport !== undefined) {
+  if (role === "foreign" && lastReport) {
     const isListedAsReplica = endpoint.role === "replica";
     return { reason: "foreign", system, generation: 0, at, isListedAsReplica };
   }
@@ -137,7 +137,7 @@ function currentBar(
 function lacksBar({ bars, entries }: DecisionRecord, id: string, own: Decision): boolean {
   if (entries.some((one) => one.id === id && hasRejoined(one, own))) return false;
   const recorded = bars.get(id);
-  if (recorded === undefined) return true;
+  if (!recorded) return true;
   const isSame = recorded.reason === own.reason &&
     (own.reason === "foreign" ? recorded.system === own.system : isSameHistory(recorded, own));
   return !isSame && own.at > recorded.at;

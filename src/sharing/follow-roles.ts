@@ -39,7 +39,7 @@ export function applyRoles(
   const commandedAt = applyRoleCommand(client, sharedState, cached, decidedAt);
   const reported = cached.endpoints.filter(({ id, role, outdated }) => {
     const member = client.endpoints.get(id)?.member;
-    if (role === undefined || role.at <= commandedAt) return false;
+    if (!role || role.at <= commandedAt) return false;
     // The record has settled what was reported before it, and every claim of a barred server.
     const bar = member?.bar ? record.bars.get(id) : undefined;
     if (bar && (role.at <= bar.at || (role.generation ?? 0) <= bar.generation)) return false;
@@ -53,13 +53,13 @@ export function applyRoles(
   for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
   // A promotion may not be recorded yet, and earlier releases record none.
   const { decision } = client.topology;
-  const isUndecided = decision === undefined ||
+  const isUndecided = !decision ||
     reported.some(({ id, role }) =>
       primaries.includes(id) && (role?.generation ?? 0) > decision.generation
     );
   for (const { id, role } of reported) {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined || role === undefined) continue;
+    if (!endpoint || !role) continue;
     if (role.role === "primary" && !primaries.includes(id)) continue;
     // If others know of two primaries, the first call asks every endpoint: one of them may be a
     // restored backup.
@@ -78,11 +78,11 @@ function noteOutdated(
   { id, role, outdated, phase, suspectSince }: CachedEndpoint,
 ): void {
   const endpoint = client.endpoints.get(id);
-  if (endpoint === undefined || !isUnasked(endpoint)) return;
+  if (!endpoint || !isUnasked(endpoint)) return;
   const { decision } = client.topology;
-  if (endpoint.member.role === "outdated" && decision === undefined) return;
+  if (endpoint.member.role === "outdated" && !decision) return;
   const { member } = endpoint;
-  const isNew = endpoint.mayBeOutdated !== true;
+  const isNew = !endpoint.mayBeOutdated;
   endpoint.mayBeOutdated = outdated === true || isFormerPrimary(member, role) ||
     isBarred(member.role);
   // An endpoint that does not answer is left to the store's trials.
@@ -94,7 +94,7 @@ function noteOutdated(
 /** Whether the store, or else the configuration, names a member as the primary that has another role here. */
 function isFormerPrimary({ role, endpoint }: Member, stored: CachedEndpoint["role"]): boolean {
   return (stored?.role ?? endpoint.role) === "primary" && role !== "primary" &&
-    endpoint.access !== "readOnly" && (stored !== undefined || endpoint.host === undefined);
+    endpoint.access !== "readOnly" && (stored !== undefined || !endpoint.host);
 }
 
 /** Probes the endpoint, and a primary that has not been probed: their timelines have to be compared. */
@@ -113,7 +113,7 @@ function noteStoredRole(
   primaries: readonly string[],
 ): void {
   const endpoint = endpoints.get(id);
-  if (endpoint === undefined) return;
+  if (!endpoint) return;
   endpoint.follows = follows;
   const { roleCheck, member: { said: lastReport } } = endpoint;
   roleCheck.storedAt = Math.max(
@@ -137,13 +137,13 @@ function applyRoleCommand(
   { origin, assignment }: CachedSnapshot,
   decidedAt: number,
 ): number {
-  if (assignment === undefined) return -Infinity;
+  if (!assignment) return -Infinity;
   const { from, to, number, at } = assignment;
   const { lastRoleCommand } = sharedState;
   if (lastRoleCommand?.origin === origin && lastRoleCommand.number >= number) return at;
   sharedState.lastRoleCommand = { origin, number };
   // The store records a decision only from a client that knows the command.
-  if (decidedAt > at && client.topology.decision !== undefined) return at;
+  if (decidedAt > at && client.topology.decision) return at;
   updateTopology(client, { type: "assigned", from, to: memberId(client, to) }, at);
   for (const { member, shared } of client.endpoints.values()) {
     if (member.confirmedAt === at) shared.roleAt = at;
@@ -165,7 +165,7 @@ function latestPrimaries(reported: readonly CachedEndpoint[]): readonly string[]
     one,
     other,
   ) => (other.generation ?? 0) - (one.generation ?? 0) || other.at - one.at);
-  if (latest === undefined) return [];
+  if (!latest) return [];
   const rivals = others.filter(({ generation }) =>
     generation !== undefined && latest.generation !== undefined
   );

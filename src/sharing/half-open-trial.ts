@@ -29,7 +29,7 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
   await Promise.all(
     grantedTrials(client, sharedState).map(async ({ id, trial }) => {
       const endpoint = client.endpoints.get(id);
-      if (endpoint === undefined || trial === undefined) return;
+      if (!endpoint || !trial) return;
       sharedState.counts.granted++;
       endpoint.shared.granted = { token: trial.token, isRunning: true };
       endTrial(client, sharedState, endpoint, await passesTrial(scope, endpoint));
@@ -44,7 +44,7 @@ export function endTrial(
   { id, shared, lastError, downSince }: SharingEndpoint,
   passed: boolean,
 ): void {
-  if (shared.granted?.isRunning !== true) return;
+  if (!shared.granted?.isRunning) return;
   shared.granted.isRunning = false;
   if (!passed && isLoginError(lastError)) return;
   const now = runtime.clock.now();
@@ -65,7 +65,7 @@ export function endTrial(
 async function passesTrial(scope: SharingScope, endpoint: SharingEndpoint): Promise<boolean> {
   for (let answered = 0; answered < scope.client.settings.circuit.successesToClose; answered++) {
     const found = await requestCheck(scope, endpoint);
-    if (found.report === undefined) return false;
+    if (!found.report) return false;
   }
   return true;
 }

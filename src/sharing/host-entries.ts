@@ -26,7 +26,7 @@ export function withHosts(
   const byId = new Map(cached.map((entry) => [entry.id, entry]));
   for (const { id, member: { endpoint: { host } } } of client.endpoints.values()) {
     const whole = host && byId.get(host.of.id);
-    if (whole === undefined) continue;
+    if (!whole) continue;
     const own = byId.get(id) ?? { ...whole, ...NO_FINDINGS, id };
     const phase = whole.phase === "isolated" ? whole.phase : own.phase;
     byId.set(id, { ...own, phase, removed: whole.removed });

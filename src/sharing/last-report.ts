@@ -41,7 +41,7 @@ export function outlastReport(scope: SharingScope, sharedState: SharedState): vo
 /** Finishes the sync and the checks under way, and reports what is new. `undefined`: there is nothing to do. */
 export function lastReport(client: SharingClient): Promise<void> | undefined {
   const { sharedState, runtime: { clock } } = client;
-  if (sharedState === undefined) return undefined;
+  if (!sharedState) return undefined;
   const judged = (): SharingEndpoint[] =>
     [...client.endpoints.values()].filter((one) => isBeingJudged(client, one));
   const isBusy = (): boolean =>
@@ -64,9 +64,9 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
 /** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */
 function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolean {
   const { shared, health, failed, suspicion, member, lastToldRole = member.role } = endpoint;
-  if (shared.granted?.isRunning === true) return true;
-  const isUnsuspected = health.state === "alive" && suspicion === undefined &&
-    shared.adopted === undefined;
+  if (shared.granted?.isRunning) return true;
+  const isUnsuspected = health.state === "alive" && !suspicion &&
+    !shared.adopted;
   return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
     (failed > 0 || hasDoubtedRole(client) || lastToldRole !== member.role ||
       isOverdue(client, endpoint));

@@ -27,7 +27,7 @@ export function isProber({ runtime, sharedState }: SharingClient): boolean {
 /** Whether another process probes this endpoint, and its findings arrive here. */
 export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEndpoint): boolean {
   const { sharedState } = client;
-  if (sharedState === undefined || endpoint.shared.needsProbe) return false;
+  if (!sharedState || endpoint.shared.needsProbe) return false;
   const now = client.runtime.clock.now();
   const { circuit, shared: { adopted } } = endpoint;
   // An endpoint that is out in every process is probed by the one that was granted the trial.
@@ -45,7 +45,7 @@ export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEnd
   if (sharedState.cached?.probes !== true && sharedState.prober !== "theirs") return false;
   // Until the shared state and this process agree about an endpoint, each process probes it for
   // itself.
-  if (adopted !== undefined) return true;
+  if (adopted) return true;
   if (endpoint.health.state !== "alive" || circuit.phase !== "closed") return false;
   // The elected process may not know this endpoint, or not reach it.
   const roleReportedAt = entryOf(sharedState, endpoint.id)?.role?.at ?? -Infinity;
@@ -68,7 +68,7 @@ export async function renewMonitorLease(
   const { store, cached } = sharedState;
   const { clock } = client.runtime;
   if (
-    client.closed || !isLeasing(store) || cached === undefined || cached.probes ||
+    client.closed || !isLeasing(store) || !cached || cached.probes ||
     !probesByClock(client)
   ) return;
   if (clock.now() < sharedState.leaseAt) return;
@@ -98,7 +98,7 @@ export async function returnLease(
   isHeld: boolean = client.sharedState?.prober === "mine",
 ): Promise<void> {
   const { sharedState } = client;
-  if (sharedState === undefined || !isHeld || !isLeasing(sharedState.store)) return;
+  if (!sharedState || !isHeld || !isLeasing(sharedState.store)) return;
   sharedState.prober = "none";
   const { store, reporter: holder } = sharedState;
   // If this fails, the lease expires by itself.

@@ -50,7 +50,7 @@ export async function isolateEverywhere(
     );
   }
   const share = strongShareOf(client);
-  if (share === undefined) {
+  if (!share) {
     for (const host of hosts) isolate(client, host, type);
     return { reach: "process" };
   }

@@ -54,7 +54,7 @@ export function withServerNames(
 function translated(client: SharingClient, answer: Snapshot): Snapshot {
   const snapshot = readSnapshot(answer);
   const { sharedState } = client;
-  if (snapshot === undefined || sharedState === undefined) return answer;
+  if (!snapshot || !sharedState) return answer;
   const last = sharedState.untranslated;
   if (last?.origin !== snapshot.origin || last.version <= snapshot.version) {
     sharedState.untranslated = snapshot;
@@ -74,6 +74,6 @@ export function leaseName(client: SharingClient, name: string): string {
 /** Translates the last snapshot again, after the client's endpoints have changed. */
 export function translateAgain(client: SharingClient, sharedState: SharedState): void {
   const { cached, untranslated } = sharedState;
-  if (cached === undefined || untranslated?.servers === undefined) return;
+  if (!cached || !untranslated?.servers) return;
   sharedState.cached = merge(cached, withOwnIds(untranslated, namesOf(client)), cached.takenAt);
 }

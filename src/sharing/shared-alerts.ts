@@ -76,7 +76,7 @@ function alertFor(
   mayFire: boolean,
 ): RecordedAlert | undefined {
   const last = openChange(changes) ?? changes[0];
-  if (last === undefined) return undefined;
+  if (!last) return undefined;
   const isOfReplica = rule.of === "replicaDown";
   const isFiring = last.change === "down" ||
     (last.change === "isolated" && !isOfReplica);

@@ -35,7 +35,7 @@ export function lagReportOf(
   ) {
     return { lagMs: 0, agoMs: now - lastReport.at };
   }
-  if (!shared.ownLag || load.lagMs === undefined || load.replay === undefined) return undefined;
+  if (!shared.ownLag || load.lagMs === undefined || !load.replay) return undefined;
   const { at, ...figure } = load.replay.last;
   return { ...figure, agoMs: now - at };
 }
@@ -51,7 +51,7 @@ export function hasLagNews(
 /** Sends such a figure where no timer would: the isolate may get no further request. Never rejects. */
 export async function reportLagNews(scope: SharingScope): Promise<void> {
   const { sharedState, endpoints, runtime } = scope.client;
-  if (sharedState === undefined || runtime.persistentIO) return;
+  if (!sharedState || runtime.persistentIO) return;
   if ([...endpoints.values()].some((one) => hasLagNews(sharedState, one))) {
     await scope.client.afterRequest?.(scope);
   }
@@ -64,7 +64,7 @@ export function applyLag(
   { lag }: CachedEndpoint,
 ): void {
   const { member, member: { load, role }, shared } = endpoint;
-  if (lag === undefined) return;
+  if (!lag) return;
   const isStop = lag.stoppedForMs !== undefined;
   if (role !== "replica" && !((isStop || hasStopped(load)) && mayBeStandby(member))) return;
   const now = client.runtime.clock.now();
@@ -82,8 +82,8 @@ export function applyLag(
 
 /** One that is outdated or of another cluster can have stopped too. */
 function mayBeStandby({ role, claim, bar }: Member): boolean {
-  return role !== "primary" && claim === undefined &&
-    (bar === undefined || bar.reason === "foreign");
+  return role !== "primary" && !claim &&
+    (!bar || bar.reason === "foreign");
 }
 
 /** Forgets every lag that was measured too long ago. */
@@ -111,8 +111,8 @@ export function unconfirmedStops(
   if (cached?.probes !== false) return due;
   for (const endpoint of client.endpoints.values()) {
     const { member: { load }, circuit, suspicion } = endpoint;
-    if (!load.lagMs || load.replay === undefined) continue;
-    const answers = circuit.phase === "closed" && suspicion === undefined;
+    if (!load.lagMs || !load.replay) continue;
+    const answers = circuit.phase === "closed" && !suspicion;
     if (answers && cached.takenAt >= recheckAt(load.replay.last)) due.push(endpoint);
   }
   return due;

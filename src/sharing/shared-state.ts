@@ -126,7 +126,7 @@ export function drawReporter(client: SharingClient): string {
  */
 export function coldStartWaitMs({ sharedState, settings, runtime }: SharingClient): number {
   // Where no timer runs, a tick syncs before it probes.
-  const knows = sharedState === undefined || sharedState.cached !== undefined ||
+  const knows = !sharedState || sharedState.cached !== undefined ||
     !runtime.background;
   return knows ? 0 : settings.sharing.coldWaitMs;
 }

@@ -73,7 +73,7 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
 
 function stateOf(sharedState: SharedState, now: number): SharingStats["state"] {
   if (sharedState.isStoreLost) return "lost";
-  if (sharedState.cached === undefined) return "cold";
+  if (!sharedState.cached) return "cold";
   return isFresh(sharedState, now) ? "fresh" : "stale";
 }
 

@@ -68,7 +68,7 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   };
   client.bus.on("circuit", ({ endpoint: id, to }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined) return;
+    if (!endpoint) return;
     if (to === "open") {
       endpoint.shared.failedAt = client.runtime.clock.now();
       if (!sharedState.isApplying && isFoundDown(endpoint)) {
@@ -83,16 +83,16 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   };
   client.bus.on("health", ({ endpoint: id, from }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined || from !== "alive") return;
+    if (!endpoint || from !== "alive") return;
     endpoint.shared.failingSince = client.runtime.clock.now();
-    if (endpoint.suspicion === undefined && endpoint.shared.adopted === undefined) hurry();
+    if (!endpoint.suspicion && !endpoint.shared.adopted) hurry();
   });
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
-    if (ok && endpoint?.member.said === undefined && hasDoubtedRole(client)) hurry();
-    if (!ok || endpoint === undefined || endpoint.shared.granted?.isRunning === true) return;
+    if (ok && !endpoint?.member.said && hasDoubtedRole(client)) hurry();
+    if (!ok || !endpoint || endpoint.shared.granted?.isRunning) return;
     if (
-      endpoint.suspicion !== undefined ||
+      endpoint.suspicion ||
       endpoint.shared.probedAt < (endpoint.downSince ?? -Infinity)
     ) hurry();
   });
@@ -128,7 +128,7 @@ export function syncSoon(client: SharingClient, sharedState: SharedState): void 
 async function syncIfUrgent(scope: SharingScope): Promise<void> {
   const { client } = scope;
   const { sharedState } = client;
-  if (sharedState?.hasNews !== true) return;
+  if (!sharedState?.hasNews) return;
   // The caller may be a listener in the middle of a change. The report is built only after the
   // caller's synchronous code has finished that change.
   await Promise.resolve();
@@ -139,12 +139,12 @@ async function syncIfUrgent(scope: SharingScope): Promise<void> {
 export function syncWithCall(scope: SharingScope, now: number, answeredBy?: HealthEndpoint): void {
   const { client } = scope;
   const { sharedState } = client;
-  if (sharedState === undefined) return;
+  if (!sharedState) return;
   sharedState.calledAt = now;
   // The evidence of an outage may expire before its end is recorded. Then the first answer is news.
   const since = answeredBy?.suspicion?.since ??
     (answeredBy?.answered === 1 ? answeredBy.downSince : undefined);
-  if (since !== undefined && answeredBy !== undefined && answeredBy.answeredAt > since) {
+  if (since !== undefined && answeredBy && answeredBy.answeredAt > since) {
     answeredBy.suspicion = undefined;
     syncSoon(client, sharedState);
   }
@@ -165,7 +165,7 @@ async function syncFully(
   if (sharedState.prober === "mine" && !isFresh(sharedState, now)) sharedState.prober = "none";
   await sync(client, sharedState);
   if (isDelivering(client.alerting)) scope.detach(() => allDelivered(client));
-  if (client.over || client.suspension?.stopsProbes === true) return;
+  if (client.over || client.suspension?.stopsProbes) return;
   if (client.runtime.background) schedule(client, sharedState);
   const tryAndReport = async (own: SharingScope): Promise<void> => {
     await runTrials(own, sharedState);
@@ -208,7 +208,7 @@ async function syncAndFollowUp(scope: SharingScope, sharedState: SharedState): P
 
 /** Whether this process finds an endpoint down that the shared state has in use. */
 function hasUnknownFinding(client: SharingClient, { cached, isStoreLost }: SharedState): boolean {
-  if (cached === undefined || isStoreLost) return false;
+  if (!cached || isStoreLost) return false;
   return cached.endpoints.some(({ id, phase, held }) => {
     const endpoint = client.endpoints.get(id);
     return phase === "closed" && !held && endpoint !== undefined && isFoundDown(endpoint);
@@ -240,7 +240,7 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
 function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: number): boolean {
   const { cached, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
   const { quietSyncMs, busySyncMs } = client.settings.sharing.rules;
-  if (cached === undefined || hasNews || isStoreLost || cached.nextSyncMs <= busySyncMs) {
+  if (!cached || hasNews || isStoreLost || cached.nextSyncMs <= busySyncMs) {
     return false;
   }
   if (isSteady(sharedState) && sharedState.calledAt > syncedAt + cached.nextSyncMs / 2) {
@@ -254,7 +254,7 @@ function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: num
 export async function syncIfDue(scope: SharingScope): Promise<void> {
   const { client } = scope;
   const { sharedState } = client;
-  if (sharedState === undefined) return;
+  if (!sharedState) return;
   // Where the store is in the coordinator itself, a sync costs nothing.
   const isDue = client.runtime.coordinates === true ||
     isSyncDue(client, sharedState, client.runtime.clock.now());

@@ -42,13 +42,13 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   noteInterval(sharedState, startedAt);
   const report = buildReport(client, sharedState, startedAt);
   try {
-    const isFirst = sharedState.cached === undefined;
+    const isFirst = !sharedState.cached;
     const snapshot = await ask(client, (terms) => sharedState.store.sync(report, terms));
     succeed(client, sharedState, startedAt);
     // The store has received the results of these trials.
     for (const { id, trial } of report.endpoints) {
       const endpoint = client.endpoints.get(id);
-      if (endpoint !== undefined && endpoint.shared.trial === trial) {
+      if (endpoint && endpoint.shared.trial === trial) {
         endpoint.shared.trial = undefined;
       }
     }
@@ -105,7 +105,7 @@ function noteRefusal(
 
 /** When the next trial may be claimed. */
 function trialsDueAt({ cached }: SharedState, now: number, random: number): number {
-  if (cached === undefined) return Infinity;
+  if (!cached) return Infinity;
   const { endpoints, spreadMs, probes } = cached;
   const pauses = endpoints.filter((one) => {
     return one.phase === "open" && one.until > now && (!probes || isLeftToOthers(one));
@@ -137,7 +137,7 @@ export async function ask(
     late,
   );
   const snapshot = readSnapshot(answer);
-  if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
+  if (!snapshot) throw new StoreError("The store's answer is not a snapshot");
   return snapshot;
 }
 
@@ -185,7 +185,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   // The text of an error from elsewhere may contain a secret, such as an address with a password.
   const because = isHoldfastError(error) ? error.message : "its client failed";
   // A client that makes one call ends before the circuit opens.
-  if (!sharedState.hasWarned && (circuit.phase === "open" || sharedState.cached === undefined)) {
+  if (!sharedState.hasWarned && (circuit.phase === "open" || !sharedState.cached)) {
     sharedState.hasWarned = true;
     warn(client, `the ${sharedState.store.name} store fails, so no state is shared: ${because}`);
   }
@@ -204,7 +204,7 @@ function dropReportedStates(client: SharingClient): void {
     endpoint.downSince = undefined;
     endpoint.shared.changes = [];
     const { adopted } = endpoint.shared;
-    if (adopted === undefined || adopted.kind === "isolated") continue;
+    if (!adopted || adopted.kind === "isolated") continue;
     endpoint.shared.adopted = undefined;
     moveCircuit(client, endpoint, { type: "alive" }, "the shared state is no longer available");
   }

@@ -36,11 +36,11 @@ export function markWith(plan: PlaceholderPlan, table: string): Marked | undefin
   if (expected === undefined || expected > MOST_PARAMS - OWN_PARAMS) return undefined;
   const { tokens, complete } = tokenize(text, "postgres");
   const [span, ...others] = splitStatements(tokens, "postgres");
-  if (!complete || span === undefined || others.length > 0) return undefined;
+  if (!complete || !span || others.length > 0) return undefined;
   const own = tokens.slice(span.from, span.to);
   const [first] = own;
   const last = own.at(-1);
-  if (first === undefined || last === undefined || !isMarkable(own)) return undefined;
+  if (!first || !last || !isMarkable(own)) return undefined;
   const before = `with ${WORK} as (`;
   const work = `${before}${text.slice(first.start, last.end)}\nreturning 1)`;
   return {

@@ -80,7 +80,7 @@ export interface Reading {
 export function readText(text: string, dialect: Dialect, options: ClassifyOptions): Reading {
   const standard = readTokens(scan(text, dialect), dialect, options);
   const other = dialect === "postgres" ? scanEscaped(text, standard.scanned) : undefined;
-  if (other === undefined) return standard;
+  if (!other) return standard;
   const escaped = readTokens(other, dialect, options);
   const { intent, statements } = standard.classification, ifOff = escaped.classification;
   if (!ifOff.leavesState && !outranks(ifOff.intent, intent) && ifOff.statements <= statements) {

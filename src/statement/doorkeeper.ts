@@ -17,7 +17,7 @@ export class Doorkeeper {
 
   /** For a text that is not in the cache. Beyond the first ones, a text is admitted when it comes again. */
   admits(text: string): boolean {
-    if (this.#hashes === undefined && ++this.#admitted <= FREELY_ADMITTED) return true;
+    if (!this.#hashes && ++this.#admitted <= FREELY_ADMITTED) return true;
     this.#hashes ??= new Int32Array(1 << SLOT_BITS);
     const hashes = this.#hashes;
     // FNV-1a, and a multiplication that carries its low bits to the high ones.

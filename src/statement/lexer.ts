@@ -58,7 +58,7 @@ export function tokenize(
   let at = skipBlank(text, 0, dialect);
   while (at !== OPEN && at < text.length) {
     const token = read(text, at, plain);
-    if (token === undefined) return { tokens, complete: false };
+    if (!token) return { tokens, complete: false };
     tokens.push(token);
     const next = pass !== undefined && isMark(token, ",") ? pass(text, token.end) : token.end;
     at = skipBlank(text, next, dialect);

@@ -94,7 +94,7 @@ function rewrite(text: string, edits: readonly Edit[], marks: readonly number[])
   for (let at = 0, marked = 0; at < edits.length || marked < marks.length;) {
     const edit = edits[at];
     const mark = marks[marked] ?? Infinity;
-    const isMark = edit === undefined || mark < edit.start;
+    const isMark = !edit || mark < edit.start;
     const start = isMark ? mark : edit.start;
     const end = isMark ? mark + 1 : edit.end;
     if (isMark) marked++;

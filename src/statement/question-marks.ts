@@ -50,7 +50,7 @@ function readOperator(
   edits: Edit[],
 ): boolean {
   const token = tokens[at];
-  if (token === undefined) return before;
+  if (!token) return before;
   const { text, start } = token;
   // A value in `select *`, `t.*` and `count(*)`, an operator in `a * b`.
   if (text === "*") return !before || isMark(tokens[at - 1], ".");

@@ -94,7 +94,7 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
 /** The plan of a text, from the cache or new. */
 export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   const known = plans[dialect].get(text);
-  if (known === undefined) return uncachedPlan(plans, text, dialect);
+  if (!known) return uncachedPlan(plans, text, dialect);
   if (known.usesLeft === 1) known.cost = { ...known.cost };
   if (known.usesLeft > 0) known.usesLeft--;
   return known;
@@ -166,7 +166,7 @@ function queryIdOf(tokens: readonly Token[]): number {
 
 function sharedCost({ costs }: Plans, queryId: number): StatementCost {
   let cost = costs.get(queryId);
-  if (cost !== undefined) return cost;
+  if (cost) return cost;
   if (costs.size === MAX_SHARED_COSTS) costs.clear();
   cost = unknownCost();
   costs.set(queryId, cost);
@@ -180,7 +180,7 @@ export function refusalTogether(
   dialect: Dialect,
 ): string | undefined {
   const uses = texts.map((text) => planFor(plans, text, dialect).session);
-  if (uses.every((use) => use === undefined)) return undefined;
+  if (uses.every((use) => !use)) return undefined;
   return refusalOf(uses.flatMap((use) => use ?? [WORKS]), dialect);
 }
 

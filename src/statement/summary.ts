@@ -121,7 +121,7 @@ function nameAt(span: Span, from: number, text: string): string | undefined {
   let at = from;
   while (at < span.to && BEFORE_NAME.test(wordAt(span, at))) at++;
   const first = span.tokens[at];
-  if (at >= span.to || first === undefined || !isName(first) || isWord(first, "select")) {
+  if (at >= span.to || !first || !isName(first) || isWord(first, "select")) {
     return undefined;
   }
   while (isMark(span.tokens[at + 1], ".") && isName(span.tokens[at + 2])) at += 2;

@@ -69,9 +69,9 @@ export function canStream({ dialect, transactions }: Connector): boolean {
 export function refuseConnector({ endpoints }: SessionClient, plan?: Plan, id?: string): void {
   const named = id === undefined ? undefined : endpoints.get(id);
   const among = (named ? [named] : [...endpoints.values()]).map(({ connector }) => connector);
-  const isCopy = plan === undefined || plan.classification.queryType === "copy";
+  const isCopy = !plan || plan.classification.queryType === "copy";
   const [first] = among;
-  if (first === undefined || among.some((one) => isCopy ? one.streams : canStream(one))) return;
+  if (!first || among.some((one) => isCopy ? one.streams : canStream(one))) return;
   const lack = canStream(first) ? "no COPY" : "neither streams nor COPY";
   throw new UsageError(
     `The connector "${first.name}" has ${lack}. Read and write in pages, or reach ` +

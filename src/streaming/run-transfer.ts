@@ -57,7 +57,7 @@ async function runOnPinned<T>(
   // A COPY takes the connection before it waits: its source is running already.
   if (earlier && !copy) await earlier;
   refuseConnector(owner.client, plan, owner.endpointId);
-  if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
+  if (owner.exclusiveUse) throw new UsageError(owner.exclusiveUse.refusal);
   const isIdle = (): boolean => host.kind === "reserved" && host.owner.transactionState === "idle";
   const run: RunInside = (call) => {
     if (host.kind === "transaction") return host.run(call);

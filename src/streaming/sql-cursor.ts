@@ -69,7 +69,7 @@ export function asPortal(cursor: SqlCursor, limit: ResultLimit | undefined): Por
   const next = async (run: RunText, count: number): Promise<Answer> => {
     const answer = await cursor.fetch(count, run);
     hasMore = answer.rows.length === count;
-    if (!hasMore && cursor.isQuery && limit === undefined) await run(close, []);
+    if (!hasMore && cursor.isQuery && !limit) await run(close, []);
     return answer;
   };
   return async (transfer, statement, run) => {

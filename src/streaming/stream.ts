@@ -84,7 +84,7 @@ export function stream<R>(
       });
       for (const [row, bytes] of batch) to.push(row, bytes);
     };
-    if ((host.kind !== "session" || host.onOpen) && host.limit === undefined) {
+    if ((host.kind !== "session" || host.onOpen) && !host.limit) {
       if (rows.length > 0) await fetchBatches(fetchWhole, sink, activity, rows);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {

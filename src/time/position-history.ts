@@ -22,9 +22,9 @@ const APART_MS = 1_000;
 /** Records the value. */
 export function withPosition(trail: PositionHistory, value: number, at: number): PositionHistory {
   const [latest, kept] = trail;
-  if (latest !== undefined && value <= latest.value) return trail;
+  if (latest && value <= latest.value) return trail;
   // The latest mark stays if it is far enough from the one before it.
-  const keepsLatest = latest === undefined || kept === undefined || latest.at - kept.at >= APART_MS;
+  const keepsLatest = !latest || !kept || latest.at - kept.at >= APART_MS;
   return [{ value, at }, ...(keepsLatest ? trail.slice(0, 2) : trail.slice(1))];
 }
 

@@ -42,7 +42,7 @@ export function unknownCost(): StatementCost {
  * measurement, so it raises the estimate only if it is slow and `isOwnTime`. Smaller rises show within pipelines.
  */
 export function recordLoneRun(cost: StatementCost, ms: number, isOwnTime: boolean): void {
-  if (cost.prior !== undefined) recordLoneRun(cost.prior, ms, false);
+  if (cost.prior) recordLoneRun(cost.prior, ms, false);
   // The first runs of a text, and the first on each connection, fill the server's caches: they are soon forgotten.
   if (ms < cost.ms) record(cost, ms, cost.streak < MIN_PROBATION ? 0.5 : WEIGHT);
   else record(cost, ms, isOwnTime && ms >= SLOW_MS ? WEIGHT : 0);
@@ -51,7 +51,7 @@ export function recordLoneRun(cost: StatementCost, ms: number, isOwnTime: boolea
 
 /** Records the time between two answers of a pipeline. Answers arrive in bursts, so only the mean of many is right. */
 export function recordPipelinedRun(cost: StatementCost, ms: number): void {
-  if (cost.prior !== undefined) recordPipelinedRun(cost.prior, ms);
+  if (cost.prior) recordPipelinedRun(cost.prior, ms);
   // Clipped, because one pause of the scheduler would outweigh hundreds of lookups.
   record(cost, Math.min(ms, 2 * QUICK_MS), WEIGHT / 4);
 }
@@ -63,7 +63,7 @@ export function recordIfSlow(cost: StatementCost, ms: number): void {
 
 /** Records a run that was slow, or that held up its pipeline. */
 export function recordSlowRun(cost: StatementCost): void {
-  if (cost.prior !== undefined) recordSlowRun(cost.prior);
+  if (cost.prior) recordSlowRun(cost.prior);
   cost.prior = undefined;
   if (cost.streak >= cost.probation + RUNS_PER_PAUSE) {
     cost.streak -= RUNS_PER_PAUSE;
@@ -80,7 +80,7 @@ export function recordSlowRun(cost: StatementCost): void {
 
 export function isQuick({ ms, streak, probation, prior }: StatementCost): boolean {
   if (ms > QUICK_MS) return false;
-  return prior === undefined ? streak >= probation : isQuick(prior);
+  return prior ? isQuick(prior) : streak >= probation;
 }
 
 /** Whether the text is quick, or may be so again after its probation. */

@@ -67,14 +67,12 @@ export function isEarlyClaim(
   { role, generation, system }: RoleReport,
   mayBeOutdated: boolean,
 ): boolean {
-  const hasMetPrimary = decision === undefined ? epoch > 0 : lastPrimary !== undefined;
+  const hasMetPrimary = decision ? lastPrimary !== undefined : epoch > 0;
   if (role !== "primary" || hasMetPrimary || member.role === "primary" || members.length === 1) {
     return false;
   }
   const of = member.endpoint.host?.of;
-  const isTaken = members.some((m) =>
-    m.role === "primary" && (of === undefined || m.endpoint.host?.of === of)
-  );
+  const isTaken = members.some((m) => m.role === "primary" && (!of || m.endpoint.host?.of === of));
   // A claim with a system identifier always waits, because a declared primary decides which cluster
   // is meant. A host of a list waits even without generations, because the list's order decides.
   return mayBeOutdated || system !== undefined || (!isTaken && (generation ?? of) !== undefined);
@@ -82,7 +80,7 @@ export function isEarlyClaim(
 
 /** Whether the endpoint has neither answered a probe nor failed one. */
 export function isUnasked({ member }: TopologyEndpoint): boolean {
-  return member.said === undefined && member.absence === undefined;
+  return !member.said && !member.absence;
 }
 
 /** Holds a claim until the round ends. Resolves to what `apply` returns then. */
@@ -127,7 +125,7 @@ export function endRoundIfHeard(
 ): void {
   const round = scope.client.firstRound;
   if (
-    round === undefined || scope.over ||
+    !round || scope.over ||
     ![...round.claims.values()].some((one) => one.probes === probes)
   ) return;
   if (!isAnyAwaited(scope, round, endpoint, probes)) applyClaims(scope.client, round, probes);

@@ -27,7 +27,7 @@ export function selectsReplica({ connector }: Pick<TopologyEndpoint, "connector"
 
 /** Whether the shared state suggests that any endpoint has outdated rows. */
 export function hasDoubtedRole({ endpoints }: TopologyClient): boolean {
-  return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated === true);
+  return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated);
 }
 
 /** Presumes a primary, if none was ever known and the shared state doubts no role. Each endpoint is presumed at most once. */

@@ -23,7 +23,7 @@ export function updateRejoinStatus(
   const { member, rejoinStatus: before } = endpoint;
   const now = client.runtime.clock.now();
   const status = nextRejoinStatus(before, { topology, member, report }, now);
-  if (status === undefined) return;
+  if (!status) return;
   if (isBarred(member.role)) {
     endpoint.lastError = { kind: "misconfigured", message: status.because };
   }

@@ -27,16 +27,16 @@ export function noteReplacedPrimaries(
   for (const member of members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
     const previous = findMember(before, member.endpoint.id);
-    if (endpoint === undefined || previous === undefined) continue;
+    if (!endpoint || !previous) continue;
     const last = endpoint.lastAsPrimary;
     const report = reportAsPrimary(member);
     if (hasLostRole(previous, member) || isOtherHistory(last?.report, report ?? present)) {
       recordReplacement(client, endpoint, { previous, member, present }, isAssigned);
-    } else if (report && last === undefined && report.server === endpoint.replacement?.oldServer) {
+    } else if (report && !last && report.server === endpoint.replacement?.oldServer) {
       // The old primary is the primary again.
       endpoint.replacement = undefined;
     }
-    if (report !== undefined) {
+    if (report) {
       endpoint.lastAsPrimary = { report, at: member.absence?.at ?? member.said?.at ?? 0 };
     }
   }
@@ -98,6 +98,6 @@ function isOtherHistory(one: RoleReport | undefined, other: RoleReport | undefin
 
 /** Whether the server gave up its role while it answered. */
 function isSwitchover({ absence, role, said: lastReport }: Member, isAssigned: boolean): boolean {
-  return absence === undefined &&
+  return !absence &&
     (isAssigned || role === "replica" || lastReport?.report.refusesWrites === true);
 }

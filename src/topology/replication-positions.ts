@@ -63,7 +63,7 @@ export function followTopology(client: TopologyClient, timelineBefore: number): 
   history.system = topology.system ?? history.system;
   history.timeline = Math.max(history.timeline, timeline);
   const { former } = topology.decision ?? {};
-  if (former !== undefined) history.former = { system: former.system, timeline: former.generation };
+  if (former) history.former = { system: former.system, timeline: former.generation };
   const { claim } = topology.members.find(isWriter) ?? {};
   if (claim?.forkedAt === undefined) return;
   history.forks.set(claim.generation, claim.forkedAt);
@@ -134,7 +134,7 @@ export function recordPosition(
   if (isSameSystem && known.timeline === place.timeline && known.position > place.position) {
     return place;
   }
-  if (known === undefined && positions.size === MAX_SERVERS) {
+  if (!known && positions.size === MAX_SERVERS) {
     const [oldest = ""] = positions.keys();
     positions.delete(oldest);
   }
@@ -213,7 +213,7 @@ export function countRead(
   operation: TopologyOperation,
 ): void {
   const { bookmark, preference, isPositionChecked, work } = operation;
-  if (work !== "read" || (bookmark === undefined && preference !== FROM_PRIMARY)) return;
+  if (work !== "read" || (!bookmark && preference !== FROM_PRIMARY)) return;
   if (preference === FROM_PRIMARY) replicationPositions.pinned++;
   else if (member.role !== "replica") replicationPositions.byPrimary++;
   else {

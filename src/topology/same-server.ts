@@ -23,17 +23,17 @@ export function mustWithhold(
   const before = endpoint.withheldClaim;
   endpoint.withheldClaim = undefined;
   const leader = otherPrimary(client, endpoint, report);
-  if (leader === undefined) return false;
-  const since = before?.report.server === report.server && before !== undefined
+  if (!leader) return false;
+  const since = before?.report.server === report.server && before
     ? before.since
     : client.runtime.clock.now();
   const { said: lastReport, absence } = leader.member;
   // Different server ids do not prove two servers: a restart since the primary's last report also
   // changes the id. So the primary has to report again, unless it has stopped answering.
-  const awaitsPrimary = absence === undefined && (lastReport?.at ?? 0) < since;
+  const awaitsPrimary = !absence && (lastReport?.at ?? 0) < since;
   // A second endpoint of the same server is kept in reserve. If it has a role already or is the
   // better address, or if the primary does not answer, `rules/further-address.ts` decides instead.
-  const isSpare = endpoint.member.role === "unknown" && absence === undefined &&
+  const isSpare = endpoint.member.role === "unknown" && !absence &&
     !isBetterAddress(endpoint.member, leader.member);
   const isWithheld = isSameServer(lastReport?.report, report) ? isSpare : awaitsPrimary;
   if (isWithheld) endpoint.withheldClaim = { report, since };
@@ -46,7 +46,7 @@ export function undecidedPrimary(
   endpoint: TopologyEndpoint,
 ): TopologyEndpoint | undefined {
   const withheld = endpoint.withheldClaim;
-  if (withheld === undefined) return undefined;
+  if (!withheld) return undefined;
   const leader = otherPrimary(client, endpoint, withheld.report);
   return isSameServer(leader?.member.said?.report, withheld.report) ? undefined : leader;
 }
@@ -57,7 +57,7 @@ export function withheldIn(
 ): readonly (readonly [TopologyEndpoint, RoleReport])[] {
   return [...client.endpoints.values()].flatMap((endpoint) => {
     const withheld = endpoint.withheldClaim;
-    if (withheld === undefined) return [];
+    if (!withheld) return [];
     const leader = otherPrimary(client, endpoint, withheld.report);
     const isSettled = !isSameServer(leader?.member.said?.report, withheld.report);
     return isSettled ? [[endpoint, withheld.report] as const] : [];

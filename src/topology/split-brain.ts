@@ -49,7 +49,7 @@ export function applyRoleReport(
   endpoint: TopologyEndpoint,
   report: RoleReport,
 ): void {
-  const isAlone = client.endpoints.size === 1 && endpoint.withheldClaim === undefined;
+  const isAlone = client.endpoints.size === 1 && !endpoint.withheldClaim;
   if (isAlone) return applyNow(client, endpoint, report);
   if (!mustWithhold(client, endpoint, report)) applyNow(client, endpoint, report);
   applyWithheldReports(client);

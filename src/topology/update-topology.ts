@@ -32,14 +32,14 @@ export function updateTopology(
   const history = mayHaveLost
     ? historyChange({ ...before, lastPrimary }, client.topology, at)
     : undefined;
-  if (history !== undefined) {
+  if (history) {
     client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }
   followTopology(client, generationOf(before));
   const changes: RoleEventRecord[] = [];
   for (const member of client.topology.members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
-    if (endpoint === undefined) continue;
+    if (!endpoint) continue;
     const shown = {
       from: shownRole(before, endpoint.member),
       to: shownRole(client.topology, member),
@@ -51,7 +51,7 @@ export function updateTopology(
   // Events come last: between two changes, a listener would see a cluster without a primary and
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);
-  if (history !== undefined) client.bus.emit(history);
+  if (history) client.bus.emit(history);
   client.afterTopologyChange?.();
 }
 

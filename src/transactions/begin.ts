@@ -56,7 +56,7 @@ export function mayDeferBegin({ endpoint, connection }: ConnectionHolder): boole
 
 /** Whether a transaction that may write has begun in a session that only reads. If not, that is noted on its lease. */
 export function mayBeOnReadOnly({ needsPrimary, lease }: PinnedConnection): boolean {
-  if (!needsPrimary || lease === undefined) return false;
+  if (!needsPrimary || !lease) return false;
   if (lease.connection.onlyReads === true) return true;
   lease.onlyReads = false;
   return false;
@@ -73,7 +73,7 @@ export async function isBegunOnReadOnly(
   leftMs: number,
 ): Promise<boolean> {
   const { scope, client, endpoint, lease, writes, terms: { signal } } = pinned;
-  if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(pinned)) return false;
+  if (!endpoint || !lease || !mayBeOnReadOnly(pinned)) return false;
   if (endpoint.member.role === "replica" && loneReplica(client.topology)) return false;
   const waits = (): boolean => writes === true || isHandingOver(client, endpoint);
   const asked = takesWritesOnNewSession(scope, endpoint);
@@ -81,7 +81,7 @@ export async function isBegunOnReadOnly(
   if (isBarred(endpoint.member.role)) return true;
   const isSettled = endpoint.refusesWritesSince !== undefined &&
     !(isRefusing(client, endpoint) && waits());
-  if (lease.onlyReads || isSettled || primaryPolicy(client) === undefined) return false;
+  if (lease.onlyReads || isSettled || !primaryPolicy(client)) return false;
   const isJoined = scope.pending.probes.has(endpoint);
   // A probe that was already running may have asked before the server became read-only.
   const probed = requestCheck(scope, endpoint)

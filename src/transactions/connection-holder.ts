@@ -147,7 +147,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   /** Begins the statement's trace, unless it has one. `endStatement` has to follow. */
   protected trace(statement: QueuedStatement | undefined): void {
     const { client, terms } = this;
-    if (statement === undefined || client.settings.tracer === undefined) return;
+    if (!statement || client.settings.tracer === undefined) return;
     statement.trace ??= beginTrace(client, () => statementOf(client, statement.call), terms.trace);
   }
 

@@ -69,7 +69,7 @@ export class MovableTransaction {
     const { intent, statements, queryType } = holder.planOf(call).classification;
     const isVitess = client.dialect === "mysql";
     this.canMove = false;
-    if (endpoint === undefined || lease === undefined) return await send();
+    if (!endpoint || !lease) return await send();
     while (isVitess || await this.#mayStay(call, endpoint, leftMs)) {
       const sent = send();
       const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
@@ -141,7 +141,7 @@ export class MovableTransaction {
     try {
       await holder.replaceConnection(() => leftMs() * (mayOnlyRead ? WAIT_RATIO : 1)).catch(
         (error: unknown) => {
-          if (!mayOnlyRead || refusingPrimary(holder.client) === undefined) throw error;
+          if (!mayOnlyRead || !refusingPrimary(holder.client)) throw error;
           holder.writes = false;
           return holder.replaceConnection(leftMs);
         },

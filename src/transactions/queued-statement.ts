@@ -70,7 +70,7 @@ export function endStatement(
   statement: QueuedStatement | undefined,
   failure?: { readonly error: unknown },
 ): void {
-  if (statement?.trace === undefined) return;
+  if (!statement?.trace) return;
   endTrace(statement.trace, failure);
   statement.trace = undefined;
 }

@@ -58,7 +58,7 @@ export async function queryReadOnly(
     isSent ||= isTaken;
     return isTaken;
   };
-  const isPlainRead = isPureRead(classification) && session === undefined;
+  const isPlainRead = isPureRead(classification) && !session;
   const batch: Batch = {
     statements: [statement],
     request,

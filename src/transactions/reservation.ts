@@ -171,7 +171,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
       this.isOpening = false;
     }
     const { endpoint, lease } = this;
-    if (endpoint === undefined || lease === undefined) return;
+    if (!endpoint || !lease) return;
     if (endpoint.connector.transactions) return this.adopt(endpoint, lease);
     this.giveBack();
     throw new UsageError(cannotHold(endpoint.connector.name), { endpoint: endpoint.id });
@@ -199,7 +199,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Runs one statement, after those already asked for. The caller of `wrap` goes on before the next one. */
   run<R = Row>(call: ReservedCall, wrap?: <T>(turn: Promise<T>) => Promise<T>): Promise<Result<R>> {
     const refusal = this.#released ? new ClosedError(RELEASED) : this.refusal();
-    if (refusal !== undefined) return Promise.reject(refusal);
+    if (refusal) return Promise.reject(refusal);
     return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
   }
 
@@ -213,7 +213,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Sends a BEGIN that still waits for a statement. Never rejects: if it fails, the connection is lost. */
   flushBegin(): Promise<unknown> {
-    if (!this.#released && this.begin !== undefined) {
+    if (!this.#released && this.begin) {
       void this.#addTurn(this.lastTurn.then(() => this.#sendBegin({})));
     }
     return this.lastTurn;
@@ -221,7 +221,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Releases the connection after the statements already asked for, or closes it at once. Never rejects. */
   release(destroys: boolean): Promise<void> {
-    if (this.#released !== undefined) return this.#released;
+    if (this.#released) return this.#released;
     // With nothing to wait for or to send, the caller's next call finds the connection in the pool.
     const isDone = this.#openTurns === 0 && !this.needsReset && this.transactionState === "idle";
     this.#released = isDone && !destroys
@@ -266,7 +266,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Sends the BEGIN that has waited, by itself. */
   async #sendBegin(limits: Pick<ReservedCall, "timeoutMs" | "signal">): Promise<void> {
     const { begin } = this;
-    if (begin === undefined) return;
+    if (!begin) return;
     this.begin = undefined;
     this.#isSendingBegin = true;
     try {
@@ -282,7 +282,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** @param before the turn to wait for; without it, the statement is part of the running turn */
   async #run(call: ReservedCall, before?: Promise<unknown>): Promise<Result> {
-    if (before !== undefined) {
+    if (before) {
       await before;
       const deferred = call.mayDefer ? this.#deferBegin(call) : undefined;
       if (deferred) return deferred;
@@ -306,7 +306,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
           if (!this.#isUnused || this.transactionState === "idle") return result;
           if (!(mayBeOnReadOnly(this) && await isBegunOnReadOnly(this, leftMs()))) {
             const resent = mayBegin && mayHaveToMove(this) ? this.#makeMovable(run) : undefined;
-            return resent === undefined ? result : await resent;
+            return resent ? await resent : result;
           }
           await this.#runOnce({ text: "rollback", params: [] }, leftMs());
         } catch (error) {
@@ -343,8 +343,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #endRun(): void {
     this.#isUnused = false;
     this.#isBusy = false;
-    if (this.#dueLoss !== undefined) this.#end(this.#dueLoss);
-    if (this.lease === undefined) this.#countUntil(undefined);
+    if (this.#dueLoss) this.#end(this.#dueLoss);
+    if (!this.lease) this.#countUntil(undefined);
     this.#watchIdle();
   }
 
@@ -354,7 +354,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const movable = new MovableTransaction(this);
     this.#movable = movable;
     // A statement that went with the BEGIN is sent again, as it may hold a snapshot or a lock.
-    const isBeginAlone = movable.noteSetup(run.begin?.call ?? run.call) && run.begin === undefined;
+    const isBeginAlone = movable.noteSetup(run.begin?.call ?? run.call) && !run.begin;
     return movable.canMove && !isBeginAlone ? this.#runMovable(run, movable) : undefined;
   }
 
@@ -366,8 +366,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const endpoint = this.endpoint as HealthEndpoint;
     if (this.isReplaced(endpoint)) this.#end(noLongerPrimary(endpoint), "transaction lost");
     const plan = this.planOf(call);
-    if (plan.loss !== undefined) await refuseLoss(this, plan, call);
-    if (this.lease === undefined || this.#loss || this.#isDestroyed) throw this.#lostError();
+    if (plan.loss) await refuseLoss(this, plan, call);
+    if (!this.lease || this.#loss || this.#isDestroyed) throw this.#lostError();
     const statement = reservedStatement(this, plan, call);
     this.trace(this.begin);
     this.trace(statement);
@@ -400,7 +400,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** The error of a statement on a lost connection. The first one gets the reason, later ones a `ClosedError`. */
   #lostError(executed: Executed = "no"): HoldfastError {
     const loss = this.#loss;
-    if (loss === undefined || this.#isLossReported) return lostEarlier(loss?.("no"));
+    if (!loss || this.#isLossReported) return lostEarlier(loss?.("no"));
     this.#isLossReported = true;
     return loss(executed);
   }
@@ -410,10 +410,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const { scope, endpoint, lease } = this;
     this.isTainted = !isLate;
     this.giveBack();
-    if (endpoint !== undefined && lease !== undefined && !isLate) {
+    if (endpoint && lease && !isLate) {
       await wait(scope, this.terms.signal, left(), findPrimaryAgain(scope, endpoint));
     }
-    await this.open(left(), isLate && lease !== undefined ? FROM_PRIMARY : undefined);
+    await this.open(left(), isLate && lease ? FROM_PRIMARY : undefined);
     try {
       for (const call of this.setUp?.() ?? []) await this.#runOnce(call, left());
     } catch (error) {
@@ -425,7 +425,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** To be idle is the purpose of a connection that listens or holds a lock: no default idle timeout applies to it. */
   #watchIdle(): void {
     const { endpoint } = this, connection = this.lease?.connection;
-    if (this.#isBusy || endpoint === undefined || connection === undefined) return;
+    if (this.#isBusy || !endpoint || !connection) return;
     const limitMs = this.terms.idleTimeoutMs ?? (this.#listens || this.#locks ? Infinity : IDLE_MS);
     const until = limitMs === Infinity ? limitMs : this.clock.now() + limitMs;
     const isDispensable = this.#isDispensable || this.#listens && !this.#locks;
@@ -475,11 +475,11 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   protected override detach(): Lease | undefined {
     const { connection } = this;
-    if (connection !== undefined) {
+    if (connection) {
       connection.onNotification = undefined;
       connection.onNotice = undefined;
     }
-    if (this.#permits !== undefined) countReserved(this.#permits, -1);
+    if (this.#permits) countReserved(this.#permits, -1);
     this.#stopWatching?.();
     this.#permits = undefined;
     this.#stopWatching = undefined;

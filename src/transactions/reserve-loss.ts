@@ -104,7 +104,7 @@ function facts({ id }: HealthEndpoint, executed: Executed): ErrorFacts {
 /** The error of a function whose connection was taken from it. `executed` speaks of all its statements. */
 export function interrupted(loss: Loss | undefined, executed: Executed): HoldfastError {
   const reason = loss?.(executed);
-  if (reason !== undefined && (executed === "no" || reason.executed !== "no")) return reason;
+  if (reason && (executed === "no" || reason.executed !== "no")) return reason;
   const message = reason?.message ?? "The connection was released";
   return new ClosedError(message, { executed, cause: reason });
 }

@@ -46,11 +46,11 @@ export async function prepareRetry(
   error: unknown,
 ): Promise<void> {
   if (!isHoldfastError(error)) throw error;
-  if (run.lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(run.lost);
+  if (run.lost && error.kind === "readOnly") throw wroteAfterAll(run.lost);
   if (run.exchanges === MAX_EXCHANGES) throw error;
   holder.writes ||= error.kind === "readOnly";
   // After its BEGIN was answered, a statement moves only for a reason that BEGIN would have found.
-  const isBeginAnswered = run.begin !== undefined && holder.begin === undefined;
+  const isBeginAnswered = run.begin !== undefined && !holder.begin;
   const mayReplace = isBeginAnswered
     ? holder.transactionState !== "idle" && await isBegunOnReadOnly(holder, run.leftMs())
     : holder.isReplaceable && maySucceedElsewhere(holder, error);
@@ -67,7 +67,7 @@ function maySucceedElsewhere(
   error: HoldfastError,
 ): boolean {
   // A write that may have run is an `AmbiguousWriteError`.
-  if (error.kind !== "readOnly") return error.code === "UNAVAILABLE" && lease === undefined;
+  if (error.kind !== "readOnly") return error.code === "UNAVAILABLE" && !lease;
   return needsPrimary && error.executed === "no" &&
     (!loneReplica(topology) || topology.lastPrimary !== undefined);
 }
@@ -75,5 +75,5 @@ function maySucceedElsewhere(
 /** Ends the reservation if a failure has left it without a connection, or without the transaction that its caller began. */
 export function loseIfUnusable(holder: Holder, { begin }: ReservedRun, error: unknown): void {
   const hasBeginFailed = begin !== undefined && holder.begin !== undefined;
-  if (holder.lease === undefined || hasBeginFailed) holder.lose(error);
+  if (!holder.lease || hasBeginFailed) holder.lose(error);
 }

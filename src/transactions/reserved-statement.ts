@@ -61,8 +61,8 @@ type Holder = ConnectionHolder<ReserveTerms>;
 
 /** The last state that the database reported, unless a BEGIN is deferred; `idle` also for connectors that report none. */
 export function stateOf({ connection, begin }: Holder): TransactionState {
-  if (connection === undefined) return "idle";
-  if (begin !== undefined) return "open";
+  if (!connection) return "idle";
+  if (begin) return "open";
   return connection.transactionState ?? (connection.inTransaction === true ? "open" : "idle");
 }
 
@@ -74,9 +74,9 @@ export async function keepsSession({ scope, endpoint, connection }: Holder): Pro
 /** Throws if a pooler would not keep the session state that the statement leaves. */
 export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall): Promise<void> {
   const { scope, endpoint, connection } = holder;
-  if (!endpoint || !connection || plan.loss === undefined || stateOf(holder) !== "idle") return;
+  if (!endpoint || !connection || !plan.loss || stateOf(holder) !== "idle") return;
   // As with `pg`: a lone `set local` is no error, a lock is taken, and a transaction that stays open may remove its state.
-  const mayRun = plan.left === undefined || plan.left.state === "lock" ||
+  const mayRun = !plan.left || plan.left.state === "lock" ||
     plan.control?.leavesOpen && holder.lease?.isViaPooler;
   if (call.native && mayRun && !plan.session?.some(({ reads }) => reads !== undefined)) return;
   const lending = await lendingOf(scope, endpoint, connection);
@@ -110,9 +110,9 @@ export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall
 /** The caller's error for a statement that has failed. Notifies the session of what may have been written. */
 export function reservedError(holder: Holder, error: unknown): unknown {
   const { terms, endpoint, lease } = holder;
-  if (!isHoldfastError(error) || endpoint === undefined) return error;
+  if (!isHoldfastError(error) || !endpoint) return error;
   if (error.executed !== "no" || isDuplicate(error)) terms.written(error.executed === "unknown");
-  const isUndone = lease === undefined && !holder.commits;
+  const isUndone = !lease && !holder.commits;
   return isUndone && !(error instanceof DeadlineError) ? transactionLost(endpoint, error) : error;
 }
 

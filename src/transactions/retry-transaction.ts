@@ -70,7 +70,7 @@ export async function runTransaction<T>(
       }
     }
   } catch (error) {
-    if (doubt !== undefined && isHoldfastError(error) && error.executed === "no") {
+    if (doubt && isHoldfastError(error) && error.executed === "no") {
       Object.assign(error, { executed: "unknown" });
     }
     reportGivenUp(client, error);

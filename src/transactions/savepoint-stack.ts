@@ -51,7 +51,7 @@ export class SavepointStack {
   async release(scope: Scope): Promise<void> {
     const at = this.#frames.findIndex((frame) => frame.scope === scope);
     const frame = this.#frames[at];
-    if (frame === undefined) return;
+    if (!frame) return;
     if (at === this.#frames.length - 1) await this.#send(`release savepoint ${frame.name}`);
     this.#frames.splice(at, 1);
     for (const writer of frame.writers) this.#frames[at - 1]?.writers.push(writer);
@@ -61,7 +61,7 @@ export class SavepointStack {
   async rollBack(scope: Scope): Promise<void> {
     const at = this.#frames.findIndex((frame) => frame.scope === scope);
     const frame = this.#frames[at];
-    if (frame === undefined) return;
+    if (!frame) return;
     const undone = this.#frames.splice(at);
     const foreign = undone.flatMap(({ writers }) => writers)
       .filter((writer) => !ownersOf(writer).includes(scope));

@@ -116,7 +116,7 @@ export class Savepoints {
     scope: Scope,
     work: (scope: Scope) => Promise<T>,
   ): Promise<T> {
-    if (turn !== undefined) await this.#awaitTurn(turn);
+    if (turn) await this.#awaitTurn(turn);
     await this.#letOthersGoAhead();
     await this.#inTurn(() => this.#stack.begin(scope));
     try {
@@ -145,7 +145,7 @@ export class Savepoints {
     this.#resume({ handle: scope, scope, isGuess: false });
     try {
       const context = this.#context;
-      return await (context === undefined ? work(scope) : context.run(scope, () => work(scope)));
+      return await (context ? context.run(scope, () => work(scope)) : work(scope));
     } finally {
       for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
       scope.state = "kept";

@@ -84,7 +84,7 @@ export function isStep(holder: ConnectionHolder, call: InsideCall): boolean {
   const { classification, control } = holder.planOf(call);
   const { statements, leavesState, intent, queryType } = classification;
   return statements === 1 && !leavesState && intent !== "unknown" && queryType !== "procedure" &&
-    queryType !== "copy" && control?.movesBoundary !== true;
+    queryType !== "copy" && !control?.movesBoundary;
 }
 
 /** Sends BEGIN and statements on a connection that is logging in. `sendSteps` of the same statements has to follow. */
@@ -140,7 +140,7 @@ export function sendSteps(
     };
     const fail = (error: unknown): void => {
       const outcome = whole.batch?.request?.outcome;
-      const answers = outcome !== undefined && outcome.failure === error ? outcome.answers : [];
+      const answers = outcome && outcome.failure === error ? outcome.answers : [];
       end(answers, failedStep(endpoint, operations, answers.length, error));
     };
     const start = (): void => {
@@ -159,7 +159,7 @@ export function sendSteps(
     };
     try {
       const missing = missingConfirmation(endpoint, whole);
-      if (missing === undefined) start();
+      if (!missing) start();
       else awaitFacts(whole, missing).then(start, refuse);
     } catch (error) {
       refuse(error);
@@ -172,7 +172,7 @@ export function judgeSteps(
   { holder, endpoint, operations, whole, answers, failed }: SentSteps,
 ): JudgedSteps {
   const { scope, client, begin } = holder;
-  const from = begin === undefined ? 0 : 1;
+  const from = begin ? 1 : 0;
   const results: Result[] = [];
   for (let at = 0; at < answers.length && at < operations.length; at++) {
     const operation = operations[at] as Operation;
@@ -184,13 +184,13 @@ export function judgeSteps(
       break;
     }
     // The attempt is one sample of the endpoint's latency, however many statements it has answered.
-    if (at === 0 && failed === undefined) reportSuccess(client, endpoint, whole);
+    if (at === 0 && !failed) reportSuccess(client, endpoint, whole);
     else {
       endpoint.answered++;
       tellAttempt(operation, endpoint, undefined);
     }
   }
-  if (failed !== undefined) {
+  if (failed) {
     const { at, isKnown } = failed;
     const operation = operations[at] as Operation;
     const judged = classifyAttempt(failed.error, endpoint, operation);
@@ -213,7 +213,7 @@ export function judgeSteps(
 export function judgeOne(steps: SentSteps): Result | undefined {
   if (steps.failed && isBehind(steps.failed.error)) throw steps.failed.error;
   const { results, failed } = judgeSteps(steps);
-  if (failed !== undefined) throw failed.error;
+  if (failed) throw failed.error;
   return results[0];
 }
 

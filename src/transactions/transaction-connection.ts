@@ -100,7 +100,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     });
     const taken = this.#take(begin);
     await Promise.race([taken, login]);
-    if (this.#loggingIn === undefined) return await taken;
+    if (!this.#loggingIn) return await taken;
     this.opening = taken.catch((error: unknown) => {
       this.beginFailure = { error };
       this.lose();
@@ -117,7 +117,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
       this.#loggingIn = undefined;
     }
     if (this.state === "lost") return this.lose();
-    if (this.lease === undefined || this.#ahead?.connection === this.connection) return;
+    if (!this.lease || this.#ahead?.connection === this.connection) return;
     this.#ahead = undefined;
     if (!mayDeferBegin(this)) await this.#sendWithBegin(begin, []);
   }
@@ -131,7 +131,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
       this.#ahead = sendAhead(this, group, this.#remainingMs(), connection);
     }
     await this.opening;
-    if (this.beginFailure !== undefined) throw this.beginFailure.error;
+    if (this.beginFailure) throw this.beginFailure.error;
   }
 
   /**
@@ -139,7 +139,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
    * result. Rejects with the error of the first one that fails, which is then the first of the queue.
    */
   async run(queue: QueuedStatement[]): Promise<void> {
-    if (this.opening !== undefined) await this.#awaitLogin(queue);
+    if (this.opening) await this.#awaitLogin(queue);
     for (let next = queue[0]; next !== undefined; next = queue[0]) {
       const group = this.#nextGroup(queue);
       for (const statement of group) this.trace(statement);
@@ -149,13 +149,11 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
         else if (this.begin) judged = await this.#sendWithBegin(this.begin, this.#stepsOf(group));
         else judged = judgeSteps(await sendSteps(this, group, this.#timeoutOrThrow()));
       } catch (thrown) {
-        const error = this.beginFailure === undefined && next.toError
-          ? next.toError(thrown)
-          : thrown;
+        const error = !this.beginFailure && next.toError ? next.toError(thrown) : thrown;
         endStatement(next, { error });
         throw error;
       }
-      if (judged !== undefined) this.#deliver(queue, judged);
+      if (judged) this.#deliver(queue, judged);
     }
   }
 
@@ -187,9 +185,9 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     const answered = queue.splice(0, results.length);
     for (const statement of answered) endStatement(statement);
     const error = failed ? this.#errorOf(culprit, failed.error, failed.isKnown) : undefined;
-    if (failed !== undefined) endStatement(queue[0], { error });
+    if (failed) endStatement(queue[0], { error });
     results.forEach((result, at) => answered[at]?.onResult?.(result));
-    if (failed !== undefined) throw error;
+    if (failed) throw error;
   }
 
   /** Throws a `ClosedError` if the connection is lost. */
@@ -201,10 +199,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   #timeoutOrThrow(): number {
     this.refuseIfLost();
     const { endpoint, lease } = this;
-    if (this.state === "over" || endpoint === undefined || lease === undefined) {
+    if (this.state === "over" || !endpoint || !lease) {
       throw new ClosedError("The transaction is over and cannot be used");
     }
-    if (this.begin === undefined && this.isReplaced(endpoint)) {
+    if (!this.begin && this.isReplaced(endpoint)) {
       this.lose();
       this.#lostBy = new UnavailableError(
         `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: ` +
@@ -243,7 +241,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     const { endpoint, connection } = this;
     // In a failed transaction the server would skip all but the first. Before BEGIN has its result, a failure is that of
     // the statements that were sent with the login, and they have to stay one group.
-    const hasFailed = this.begin === undefined && connection?.transactionState === "failed";
+    const hasFailed = !this.begin && connection?.transactionState === "failed";
     const isAble = endpoint?.connector.runsSteps === true && connection?.runSteps !== undefined;
     const group = isAble && !hasFailed ? this.#stepsOf(queue) : [];
     return group.length > 0 ? group : queue.slice(0, 1);
@@ -252,8 +250,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   #stepsOf(queue: readonly QueuedStatement[]): QueuedStatement[] {
     const group: QueuedStatement[] = [];
     for (const statement of queue) {
-      if (statement.isCommit !== true && !isStep(this, statement.call)) break;
-      if (group.push(statement) === MAX_STEPS - 1 || statement.isAwaited === true) break;
+      if (!statement.isCommit && !isStep(this, statement.call)) break;
+      if (group.push(statement) === MAX_STEPS - 1 || statement.isAwaited) break;
     }
     return group;
   }
@@ -273,9 +271,9 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   #errorOf(statement: QueuedStatement | undefined, error: unknown, isKnown: boolean): unknown {
     const { endpoint, lease } = this;
-    if (statement === undefined || endpoint === undefined) return error;
+    if (!statement || !endpoint) return error;
     let told = error;
-    if (lease === undefined && isHoldfastError(error)) {
+    if (!lease && isHoldfastError(error)) {
       this.state = "lost";
       this.#lostBy ??= error;
       if (statement.mayCommit) return error;
@@ -283,7 +281,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
         ? tooLate(this.terms.timeoutMs, { attempts: 1, endpoint: endpoint.id })
         : transactionLost(endpoint, error);
     }
-    return isKnown && statement.toError !== undefined ? statement.toError(told) : told;
+    return isKnown && statement.toError ? statement.toError(told) : told;
   }
 
   #beginTexts(): readonly [string, ...string[]] {
@@ -327,7 +325,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     endStatement(this.begin);
     this.begin = undefined;
     if (this.state !== "open") return;
-    if (this.lease !== undefined) {
+    if (this.lease) {
       const rollback = controlStatement("rollback");
       this.trace(rollback);
       await this.#endingOnError([rollback], runOne(this, rollback, this.#remainingMs()))

@@ -78,8 +78,8 @@ export class OpenTransaction {
    */
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
     const refusal = this.connection.refusal();
-    if (refusal !== undefined) return Promise.reject(refusal);
-    if (this.#savepoints === undefined) return forCaller(this.#gather(call)) as Promise<Result<R>>;
+    if (refusal) return Promise.reject(refusal);
+    if (!this.#savepoints) return forCaller(this.#gather(call)) as Promise<Result<R>>;
     const { intent, callsUnknown } = this.connection.planOf(call).classification;
     return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {
       this.#noteSessionUse(call);
@@ -113,7 +113,7 @@ export class OpenTransaction {
   /** Runs the caller's function, and waits for the savepoints that it did not await: half of one must not be committed. */
   async complete<T>(work: (open: OpenTransaction) => Promise<T>): Promise<T> {
     const value = await work(this);
-    if (this.#savepoints !== undefined) await this.#savepoints.ended();
+    if (this.#savepoints) await this.#savepoints.ended();
     return value;
   }
 
@@ -129,8 +129,8 @@ export class OpenTransaction {
 
   async #commitNow(): Promise<void> {
     const { connection } = this;
-    if (connection.opening !== undefined) await connection.opening;
-    if (connection.beginFailure !== undefined) throw connection.beginFailure.error;
+    if (connection.opening) await connection.opening;
+    if (connection.beginFailure) throw connection.beginFailure.error;
     const refusal = this.#listenRefusal ?? this.#savepoints?.refusal();
     if (refusal !== undefined) {
       await this.#rollBackNow();
@@ -138,7 +138,7 @@ export class OpenTransaction {
       throw new UsageError(refusal);
     }
     const queue = this.#deferred.splice(0);
-    if (queue.length === 0 && connection.begin !== undefined && connection.state === "open") {
+    if (queue.length === 0 && connection.begin && connection.state === "open") {
       return connection.release();
     }
     let command: string | undefined;
@@ -218,7 +218,7 @@ export class OpenTransaction {
   /** Adds a statement to the last turn if that has not begun, so that statements started together are sent together. */
   #gather(call: InsideCall): Promise<Result> {
     this.#noteSessionUse(call);
-    if (this.#gathered === undefined) {
+    if (!this.#gathered) {
       this.#gathered = [];
       this.connection.lastTurn = this.#runGathered(this.#gathered);
     }
@@ -249,8 +249,8 @@ export class OpenTransaction {
 
   async #rollBackNow(): Promise<void> {
     const { connection } = this;
-    if (connection.opening !== undefined) await connection.opening;
-    if (connection.state !== "open" || connection.begin !== undefined) return;
+    if (connection.opening) await connection.opening;
+    if (connection.state !== "open" || connection.begin) return;
     try {
       await connection.run([controlStatement("rollback")]);
     } catch {
@@ -262,7 +262,7 @@ export class OpenTransaction {
   async #end(): Promise<void> {
     const { connection } = this;
     const { endpoint, lease } = connection;
-    if (this.#hasLocked && endpoint !== undefined && lease !== undefined) {
+    if (this.#hasLocked && endpoint && lease) {
       if (connection.state === "open") connection.state = "over";
       await endLocks(connection.scope, endpoint, lease.connection);
     }

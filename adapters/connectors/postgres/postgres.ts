@@ -103,7 +103,7 @@ export function connectorTo(
     scalesToZero: target.scalesToZero,
     serverAddress: serverAddressOf(target),
     ...(followAt === undefined ? {} : { followAt }),
-    ...(direct === undefined ? {} : { direct }),
+    ...(direct ? { direct } : {}),
     // The new connector starts without pending cancels, lag measurements or cached types. Only the pauses after refused logins are kept.
     renew: () => {
       forgetServers(target);

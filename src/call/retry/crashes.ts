@@ -50,7 +50,7 @@ export function noteBreak(
   const { dialect, transport } = endpoint.connector;
   const { kind, executed, relayed } = classifyFailure(failure, dialect);
   const isLost = (kind === "disconnected" || kind === "unavailable") && executed !== "no";
-  if (!isLost || relayed || lease === undefined || !isAbrupt(failure, lease)) return;
+  if (!isLost || relayed || !lease || !isAbrupt(failure, lease)) return;
   operation.breaks ??= [];
   const { breaks } = operation;
   // A proxy accepts connections without a server behind it.

@@ -29,7 +29,7 @@ const MAX_REROUTES = 3;
 export function passFullServer(endpoint: HealthEndpoint, operation: Operation): void {
   const { scope, now, tried } = operation;
   const { counts: { fullPause }, leases } = scope.poolOf(endpoint);
-  if (fullPause === undefined || now >= fullPause.until || leases.size > 0) return;
+  if (!fullPause || now >= fullPause.until || leases.size > 0) return;
   if (elsewhere(scope.client, { ...operation, tried: [...tried, endpoint.id] })) {
     throw fullPause.failure;
   }
@@ -46,7 +46,7 @@ export function decideRetry(
   const { now } = operation;
   const giveUp = (because: string): never => {
     const first = outcome.kind === "readOnly" ? operation.firstCopy : undefined;
-    if (first !== undefined) throw toError(first.endpoint, operation, first.failed, because);
+    if (first) throw toError(first.endpoint, operation, first.failed, because);
     throw failed.failure?.passOn ?? toError(endpoint, operation, failed, because);
   };
   noteFailedAttempt(endpoint, operation, failed);
@@ -70,7 +70,7 @@ export function decideRetry(
       isLast,
       toError: () => toError(endpoint, operation, failed, because),
     });
-  if (missing !== undefined) {
+  if (missing) {
     operation.waits++;
     return awaitFacts(operation, missing);
   }
@@ -101,15 +101,15 @@ function noteFailedAttempt(
   failed: ClassifiedFailure,
 ): void {
   const { outcome } = failed;
-  if (outcome.kind === "readOnly" && failed.failure !== undefined) {
+  if (outcome.kind === "readOnly" && failed.failure) {
     treatAsWrite(operation.scope.client, operation);
   }
   // A BEGIN that may have run ended with its connection: it can be repeated.
-  if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
+  if (outcome.executed !== "no" && !operation.pinnedConnection) {
     recordLostCopy(endpoint, operation, failed);
   }
   // An endpoint that fell silent, and answers no probe either, was not brought down by the statement.
-  if (outcome.executed !== "no" && failed.failure !== undefined) operation.lostAttempts++;
+  if (outcome.executed !== "no" && failed.failure) operation.lostAttempts++;
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
 }
 

@@ -19,7 +19,7 @@ export function recordLostCopy(
 ): void {
   operation.mayHaveRun = true;
   if (operation.safety !== "read" || operation.isIdempotent) return;
-  if (isOnlyReplica(endpoint.member) || operation.batch !== undefined) return;
+  if (isOnlyReplica(endpoint.member) || operation.batch) return;
   operation.isSecondCopy = true;
   operation.firstCopy ??= { endpoint, failed };
 }

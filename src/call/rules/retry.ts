@@ -69,7 +69,7 @@ export function decide(situation: Situation): Decision {
 function placeRetry(situation: Situation): Decision {
   const { outcome } = situation;
   const { kind } = outcome;
-  if (situation.isLasting === true && (!situation.elsewhere || situation.attempt > 1)) {
+  if (situation.isLasting && (!situation.elsewhere || situation.attempt > 1)) {
     return fail("it would fail again");
   }
   if (situation.attempt >= situation.maxAttempts) return fail("all attempts are used up");

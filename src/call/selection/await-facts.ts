@@ -22,7 +22,7 @@ export function awaitFacts(operation: Operation, missing: MissingFacts): Promise
         operation.now = scope.runtime.clock.now();
         try {
           const next = review?.(how);
-          if (next !== undefined && "lacks" in next) begin(next);
+          if (next && "lacks" in next) begin(next);
           else resolve(next);
         } catch (error) {
           reject(error);

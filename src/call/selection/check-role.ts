@@ -52,7 +52,7 @@ function askRoles(
 ): MissingFacts | undefined {
   const { scope, now, deadlineAt } = operation;
   const [first] = endpoints;
-  if (first === undefined) return undefined;
+  if (!first) return undefined;
   return {
     lacks: "role",
     limitMs: deadlineAt - now,
@@ -80,10 +80,10 @@ function stillToAsk(operation: Operation): HealthEndpoint[] {
 /** Whether a replica could answer the call, but must not. A lone one serves what it would serve a bare driver. */
 function dependsOnRole(operation: Operation): boolean {
   const { scope: { client }, work, preference, bookmark, pinnedConnection } = operation;
-  if (pinnedConnection?.lease !== undefined || changesRows(operation)) return false;
+  if (pinnedConnection?.lease || changesRows(operation)) return false;
   const isLone = client.endpoints.size === 1;
   if (work === "write") return !isLone;
-  if (bookmark !== undefined || preference.maxLagMs !== undefined) return true;
+  if (bookmark || preference.maxLagMs !== undefined) return true;
   if (preference.mode === "primaryPreferred") return !isLone;
   return preference.mode === "primary" &&
     !(isLone && preference === client.settings.readPreference);
@@ -91,7 +91,7 @@ function dependsOnRole(operation: Operation): boolean {
 
 /** Whether every replica refuses the call. */
 function changesRows({ batch, statement, pinnedConnection }: Operation): boolean {
-  return pinnedConnection?.isOpening !== true &&
+  return !pinnedConnection?.isOpening &&
     (batch?.statements ?? [statement]).some((
       { classification: { intent, queryType, statements } },
     ) => intent === "write" && statements === 1 && isWriteVerb(queryType));
@@ -100,7 +100,7 @@ function changesRows({ batch, statement, pinnedConnection }: Operation): boolean
 /** A query in front changes nothing for a query or a BEGIN. Others may not run in a transaction, or after its snapshot. */
 function mayFollowQuestion(operation: Operation): boolean {
   const { batch, statement, pinnedConnection, isScript, transfer } = operation;
-  if (pinnedConnection?.isOpening === true || isScript || transfer || batch?.request) return false;
+  if (pinnedConnection?.isOpening || isScript || transfer || batch?.request) return false;
   return (batch?.statements ?? [statement]).every(({ classification: { queryType, statements } }) =>
     statements === 1 && (queryType === "select" || queryType === "transaction")
   );
@@ -118,7 +118,7 @@ export function roleQuestion(client: CallClient, endpoint: HealthEndpoint): Posi
     withinMs: 0,
     decline,
     judge(place) {
-      if (place !== undefined) updateTopology(client, { type: "told", id, role: place.role });
+      if (place) updateTopology(client, { type: "told", id, role: place.role });
       return place?.role === "primary" ? undefined : decline();
     },
   };
@@ -158,9 +158,9 @@ export function withdrawPresumption(client: CallClient): boolean {
 export function askAsCaller(operation: Operation): MissingFacts | undefined {
   const { scope, scope: { client }, now } = operation;
   const unknown = [...client.endpoints.values()].filter((endpoint) =>
-    endpoint.lacksCredentials === true && endpoint.member.role === "unknown"
+    endpoint.lacksCredentials && endpoint.member.role === "unknown"
   );
-  if (unknown.length === 0 || operation.hasAskedRoles === true) return undefined;
+  if (unknown.length === 0 || operation.hasAskedRoles) return undefined;
   operation.hasAskedRoles = true;
   const request = (): Promise<void> => requestAsCaller(scope, unknown);
   return { lacks: "role", limitMs: remainingMs(operation, now), request };

@@ -50,13 +50,13 @@ export function missingConfirmation(
   const { confirmation } = scope.pending;
   const { topology } = scope.client;
   const isConfirmed = now < confirmation.renewAt && confirmation.topology === topology;
-  if (isConfirmed && topology.disputed === undefined) return undefined;
+  if (isConfirmed && !topology.disputed) return undefined;
   // No call overtakes a write that waits.
   const mustWait = !isConfirmed && endpoint.member.role === "primary" &&
     (confirmation.round?.holdsCalls === true ||
       (writes(operation) && !checkAndRenew(scope, endpoint, now)));
   // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
-  if (mustWait && pinnedConnection?.onLogin !== undefined) return undefined;
+  if (mustWait && pinnedConnection?.onLogin) return undefined;
   if (mustWait) {
     return confirmation.round ? join(confirmation.round, endpoint, operation) : undefined;
   }
@@ -87,7 +87,7 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
   confirmation.renewAt = at + RENEW_MS;
   if (now < confirmation.renewAt) return true;
   // A round that was frozen with its process has old answers.
-  if (confirmation.round === undefined || now - confirmation.round.since > RENEW_MS) {
+  if (!confirmation.round || now - confirmation.round.since > RENEW_MS) {
     primary.roleCheck.isWanted = true;
     const { followers = 0 } = primary.member.said?.report ?? {};
     confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Map() };
@@ -124,7 +124,7 @@ function join(
   scope.heartbeat?.ifInside(() => void runRound(scope, endpoint, round));
   // A silent rival must not use up a short timeout.
   round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
-  if (pinnedConnection?.lease === undefined) {
+  if (!pinnedConnection?.lease) {
     const wanted = scope.isRequest ? round.waiting.size + 1 : 1;
     void scope.poolOf(endpoint).growTowards(wanted, "first need");
   }
@@ -193,14 +193,14 @@ async function runRound(
 /** Whether its last check has failed, here or in another process. */
 function isDown({ client }: CallScope, rival: HealthEndpoint): boolean {
   const { phase, reasons } = describeNow(client, rival);
-  if (rival.member.absence !== undefined || phase === "open") return true;
-  const isUndecided = client.topology.decision === undefined && reasons.includes("unverified");
+  if (rival.member.absence || phase === "open") return true;
+  const isUndecided = !client.topology.decision && reasons.includes("unverified");
   return reasons.includes("suspect") && !isUndecided;
 }
 
 /** Whether another client has found that it does not follow the primary, and nothing has been decided against it. */
 function mayBePrimary({ client }: CallScope, rival: HealthEndpoint): boolean {
-  return rival.member.bar === undefined &&
+  return !rival.member.bar &&
     describeNow(client, rival).reasons.includes("unverified");
 }
 
@@ -216,8 +216,8 @@ function askWhatIsOpen(
   // The first question may join a probe from before it was needed, so there may be a second one.
   const isAsking = (endpoint: HealthEndpoint): boolean => {
     const last = asked.get(endpoint);
-    if (last?.underWay !== undefined) return true;
-    if (last?.isRepeated === true) return false;
+    if (last?.underWay) return true;
+    if (last?.isRepeated) return false;
     endpoint.roleCheck.isWanted = true;
     const underWay = requestCheck(scope, endpoint).then(() => question.underWay = undefined);
     const question: Question = { askedAt: now, isRepeated: last !== undefined, underWay };
@@ -231,7 +231,7 @@ function askWhatIsOpen(
   let isOpen = askRivals(scope, primary, round, { rivals, now, isAsking });
   for (const id of awaitedReports(topology, primary, rivals)) {
     const endpoint = endpoints.get(id);
-    if (endpoint !== undefined && isAsking(endpoint)) isOpen = true;
+    if (endpoint && isAsking(endpoint)) isOpen = true;
   }
   if (!isInDoubt(primary, rivals, now)) return isOpen || awaitsRecord(scope);
   for (const rival of rivals.filter(isUnheard)) {

@@ -29,7 +29,7 @@ export function missingMeasurements(
   const { settings, endpoints } = client;
   const { needs } = settings.balance;
   if (maxLagMs === undefined && mode !== "nearest" && needs.length === 0) return undefined;
-  if (operation.pinnedConnection?.lease !== undefined) return undefined;
+  if (operation.pinnedConnection?.lease) return undefined;
   const criteria: Criteria = {
     maxLagMs,
     distance: mode === "nearest" || needs.includes("distance"),

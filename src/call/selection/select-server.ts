@@ -26,14 +26,14 @@ export function selectServer(
 ): HealthEndpoint | MissingFacts {
   const { hooks, topology } = client;
   let missing = after === "start" ? hooks.begin?.(operation.scope, operation) : undefined;
-  if (missing !== undefined) return missing;
+  if (missing) return missing;
   const isFirst = after === "start" || after === "sharedState";
   if (isFirst && topology.epoch === 0) presumeFor(client, operation);
 
   // A read does without the measurements that have not come in their time.
   if (after !== "measurements") {
     missing = hooks.beforeSelection?.(client, operation) ?? missingMeasurements(client, operation);
-    if (missing !== undefined) return missing;
+    if (missing) return missing;
   }
 
   const chosen = selectEndpoint(client, operation);
@@ -42,7 +42,7 @@ export function selectServer(
   missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation) ??
     (operation.bookmark?.check ? hooks.checkBookmark?.(chosen, operation) : undefined);
   // A call that waits gives its half-open trial back.
-  if (missing !== undefined) reportOvertaken(client, chosen, operation.circuitRound);
+  if (missing) reportOvertaken(client, chosen, operation.circuitRound);
   return missing ?? chosen;
 }
 
@@ -55,7 +55,7 @@ function withoutEndpoint(
     return selectServer(client, operation, "role");
   }
   const missing = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
-  if (missing !== undefined) return missing;
+  if (missing) return missing;
   throw client.closed ? closedUnderway(operation) : noEndpointError(client, operation, nowhere);
 }
 

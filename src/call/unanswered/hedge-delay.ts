@@ -34,7 +34,7 @@ export function hedgeDelayFor(
   endpoint: HealthEndpoint,
   { hedge, safety, now }: Operation,
 ): number | undefined {
-  if (hedge === undefined || safety !== "read") return undefined;
+  if (!hedge || safety !== "read") return undefined;
   return hedgeDelayMs(hedge, "after" in hedge ? p95Ms(endpoint, now) : 0);
 }
 

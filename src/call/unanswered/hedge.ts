@@ -35,7 +35,7 @@ import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
   return operation.work === "read" && endpoints.size > 1 &&
-    operation.preference.mode !== "primary" && operation.pinnedConnection?.lease === undefined;
+    operation.preference.mode !== "primary" && !operation.pinnedConnection?.lease;
 }
 
 /**
@@ -89,7 +89,7 @@ export class HedgedRead<R> implements OverdueListener {
       now,
       attempt: countedAttempts(operation),
       maxAttempts: client.settings.execution.retry.maxAttempts,
-      elsewhere: (mayCopy || current.lease === undefined) && elsewhere(client, view),
+      elsewhere: (mayCopy || !current.lease) && elsewhere(client, view),
       budget: balance(client.budget, now) >= 1,
     });
     if (decision === "wait") return now + 1;
@@ -123,11 +123,11 @@ export class HedgedRead<R> implements OverdueListener {
     const { client } = view.scope;
     // The user's own balance function may throw: that must not end the first attempt.
     const endpoint = quietly(() => selectHedgeEndpoint(client, view, isSilent));
-    if (endpoint === undefined) return false;
+    if (!endpoint) return false;
     withdraw(client.budget, view.now);
     this.#operation.attempts++;
     view.attempts = this.#operation.attempts;
-    view.isSecondCopy ||= view.pinnedConnection === undefined;
+    view.isSecondCopy ||= !view.pinnedConnection;
     view.isPositionChecked = false;
     const hedge = createAttempt<R>(endpoint, view);
     hedge.timer.notify(this, view.now + LOOK_MS);
@@ -172,7 +172,7 @@ export class HedgedRead<R> implements OverdueListener {
       if (!isFirst && isRefused) rememberWrite(client, operation);
       else if (endsHedge(failed.outcome.kind)) return false;
       attributeFailure(client, endpoint, operation, failed);
-      if (failed.outcome.executed !== "no" && call.pinnedConnection === undefined) {
+      if (failed.outcome.executed !== "no" && !call.pinnedConnection) {
         call.mayHaveRun = true;
         if (isFirst) recordLostCopy(endpoint, call, failed);
       }
@@ -210,7 +210,7 @@ export class HedgedRead<R> implements OverdueListener {
     tellAttempt(operation, endpoint, undefined, true);
     if (finding !== "slow") scope.poolOf(endpoint).cancelUnwantedConnects();
     if (finding === "overdue") reportSilent(client, endpoint, round);
-    else if (finding === "slow" && loser === this.#first && operation.hedge !== undefined) {
+    else if (finding === "slow" && loser === this.#first && operation.hedge) {
       client.hooks.hedging?.overtaken(client, endpoint, operation);
     } else reportOvertaken(client, endpoint, round);
   }

@@ -75,7 +75,7 @@ export async function seemsLost(
 ): Promise<boolean> {
   const { endpoint, operation, operation: { scope, transfer } } = attempt;
   const isUpload = transfer?.kind === "copy" && transfer.progress.isUpload;
-  if (backend === undefined || isUpload || sizeOf(operation) > MAX_BYTES) return false;
+  if (!backend || isUpload || sizeOf(operation) > MAX_BYTES) return false;
   const { received } = backend;
   if (!(await isIdle(scope, endpoint, backend, since))) return false;
   await wait(scope, operation.signal, waitMs);
@@ -91,7 +91,7 @@ async function isIdle(
 ): Promise<boolean> {
   const { idleQueries } = scope.pending;
   const last = idleQueries.get(endpoint);
-  if (last === undefined || last.askedAt < notBefore || !last.about.has(backend)) {
+  if (!last || last.askedAt < notBefore || !last.about.has(backend)) {
     // One question at a time. Statements that come meanwhile share the next one.
     await last?.idle;
     if (scope.over) return false;
@@ -117,7 +117,7 @@ function askEndpoint(
   };
   const about = new Set<Backend>();
   for (const { state, connection: { backend } } of scope.poolOf(endpoint).leases) {
-    if (state === "inUse" && backend !== undefined) about.add(backend);
+    if (state === "inUse" && backend) about.add(backend);
   }
   const idle = askOverAny(
     scope,

@@ -80,7 +80,7 @@ export class SilenceWatcher {
     const { isSuspect, sleep } = describeServer(operation.scope.client, endpoint, now);
     const isReported = hasOpenedSince(endpoint, operation) || (isSuspect && !this.#wasSuspect);
     const known = { hasPeer, isReported, isAsleep: sleep === "mayBeAsleep" };
-    const leftMs = isReported && lease === undefined ? 0 : this.#patienceLeftMs(now, known);
+    const leftMs = isReported && !lease ? 0 : this.#patienceLeftMs(now, known);
     if (leftMs >= 1) this.#found = "slow";
     else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
     this.#foundAfter = this.#heardAt();
@@ -95,7 +95,7 @@ export class SilenceWatcher {
     if (now + 1 > this.#checkAt && !this.#attempt.isSettled) this.#checkServer(now);
     const leftMs = this.#checkAt - now;
     // Thousands of calls may wait in the queue of an endpoint that answers.
-    const isQueued = this.#attempt.lease === undefined && this.#silence === undefined;
+    const isQueued = !this.#attempt.lease && !this.#silence;
     return isQueued ? leftMs : Math.min(leftMs, REPLACEMENT_CHECK_MS);
   }
 
@@ -142,14 +142,14 @@ export class SilenceWatcher {
     this.#askedAt = now;
     if (!(await isAlive(operation.scope, endpoint))) return;
     this.#question = "answered";
-    if (lease === undefined || this.#attempt.isSettled) return;
+    if (!lease || this.#attempt.isSettled) return;
     if (await seemsLost(this.#attempt, lease, now)) this.#question = "connectionLost";
   }
 
   /** A pooler accepts logins without its server: they are no sign of life once a statement or a check was sent. */
   #heardAt(): number {
     const { endpoint, pool, lease } = this.#attempt;
-    const countsLogins = lease === undefined && this.#question === "unasked";
+    const countsLogins = !lease && this.#question === "unasked";
     return Math.max(answeredAt(endpoint), countsLogins ? pool.progressAt : -Infinity);
   }
 
@@ -163,11 +163,11 @@ export class SilenceWatcher {
     // Without this, every slow statement of a busy server would cause probes.
     const isBusy = now - endpoint.answeredAt < delayMs ||
       probeAgeMs < sharedCheckMs(endpoint, operation, now);
-    if (lease !== undefined || !(isBusy || probeAgeMs < doubtAfterMs)) {
+    if (lease || !(isBusy || probeAgeMs < doubtAfterMs)) {
       const asked = isBusy ? Promise.resolve(true) : isAlive(scope, endpoint);
       scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
     }
-    const maxMs = lease?.connection.backend === undefined ? Infinity : MAX_CHECK_PAUSE_MS;
+    const maxMs = lease?.connection.backend ? MAX_CHECK_PAUSE_MS : Infinity;
     const lastMs = this.#pauseMs || delayMs;
     this.#pauseMs = Math.min(2 * lastMs, Math.max(maxMs, lastMs));
     this.#checkAt = now + this.#pauseMs;
@@ -177,7 +177,7 @@ export class SilenceWatcher {
     const attempt = this.#attempt;
     const { endpoint, lease, operation: { scope: { client }, circuitRound } } = attempt;
     const { settings } = client;
-    if (lease === undefined || attempt.isSettled || this.#isCheckingConnection) return;
+    if (!lease || attempt.isSettled || this.#isCheckingConnection) return;
     // The probe serves as the trial, or one long statement would keep all other calls from a server that is back.
     const isOnTrial = describeNow(client, endpoint).phase === "halfOpen";
     if (isOnTrial && settings.circuit.slowCallRatio === undefined) {
@@ -201,7 +201,7 @@ export class SilenceWatcher {
 
   #followSilence(now: number): void {
     const silence = this.#silence;
-    if (silence === undefined) return;
+    if (!silence) return;
     const { endpoint, operation: { scope, scope: { client } }, lease } = this.#attempt;
     const { timeoutMs } = client.settings.probe;
     const isSuperseded = lease !== undefined && endpoint.replacement !== undefined &&
@@ -212,7 +212,7 @@ export class SilenceWatcher {
         this.#checkAt = now;
       }
       // A statement that is sent later has nothing to do with this silence.
-      if (lease === undefined || lease.idleSince > silence.at) this.#silence = undefined;
+      if (!lease || lease.idleSince > silence.at) this.#silence = undefined;
       else if (now - silence.backAt >= timeoutMs) {
         actOn(isSuperseded ? "superseded" : this.#findAfterReturn(lease), this.#attempt);
       }
@@ -236,7 +236,7 @@ export class SilenceWatcher {
     // Where the server cannot be asked about the connection, a new one is the better chance.
     const { doubtAfterMs } = scope.client.settings.probe;
     const isUsuallyFast = livenessDelayMs(plan.pace, doubtAfterMs) < doubtAfterMs;
-    return backend === undefined && (!isNamed || isUsuallyFast) ? "leftBehind" : "slow";
+    return !backend && (!isNamed || isUsuallyFast) ? "leftBehind" : "slow";
   }
 }
 
@@ -253,9 +253,9 @@ export function actOn(
     mayProveUnsent: mayProveUnsent(attempt),
     isRepeatable: operation.safety !== "write" || operation.hasIdempotencyKey,
     mayCopy,
-    mayStartAgain: pinned?.lease === undefined
-      ? client.settings.execution.retry.maxAttempts > 1
-      : pinned.mayStartAgain?.() === true,
+    mayStartAgain: pinned?.lease
+      ? pinned.mayStartAgain?.() === true
+      : client.settings.execution.retry.maxAttempts > 1,
     isFirstTry: operation.lostAttempts === 0 && lease?.connection.inTransaction !== true,
     hasAlternative: finding === "silent" && hasAlternative(attempt),
   });
@@ -277,7 +277,7 @@ function giveUp(finding: Finding, attempt: RunningAttempt): void {
 function hasAlternative({ endpoint, operation, pool, lease }: RunningAttempt): boolean {
   const { scope: { client }, pinnedConnection } = operation;
   const now = pool.clock.now();
-  if (lease === undefined) return !isBriefStall(client, endpoint, now);
+  if (!lease) return !isBriefStall(client, endpoint, now);
   const tried = [...client.endpoints.values()]
     .filter((one) => one === endpoint || describeServer(client, one, now).isSuspect).map(({ id }) =>
       id

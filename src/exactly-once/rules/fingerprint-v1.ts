@@ -64,9 +64,7 @@ interface Numbers {
  */
 function fingerprintOf({ kind, statements, raw, dialect }: KeyedWork, numbers: Numbers): string {
   const told = JSON.stringify(statements.map((given) => {
-    const { text, params } = given.fragment === undefined
-      ? given
-      : plainFormOf(given.fragment, dialect);
+    const { text, params } = given.fragment ? plainFormOf(given.fragment, dialect) : given;
     return [text, params.map((param) => paramOf(param, numbers))];
   }));
   const digits = SEEDS.map((seed) => hash(told, seed)).join("");

@@ -18,7 +18,7 @@ interface Terms {
 export function termsV1({ settings, options }: Terms): GivenStatement[] {
   const params = settings?.entries.map((entry) => entry.join("\0")).sort();
   return [
-    ...(params === undefined ? [] : [{ text: "\0settings", params }]),
+    ...(params ? [{ text: "\0settings", params }] : []),
     ...(options?.rowMode === "array" ? [{ text: "\0arrays", params: [] }] : []),
   ];
 }

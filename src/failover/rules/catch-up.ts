@@ -17,7 +17,7 @@ export function catchUp(quorum: Quorum, best: AnsweringServer): FailoverStep | u
   );
   if (eligible.includes(best)) return undefined;
   const [heir] = eligible.sort((a, b) => compareAdvance(b, a));
-  if (heir === undefined) {
+  if (!heir) {
     return refuse(`${state.to ?? "each replica"} does not answer, or may not become the primary`);
   }
   if (looksDecided(quorum, best, heir)) {

@@ -40,11 +40,11 @@ export function possibleCandidate(quorum: Quorum): ObservedServer | undefined {
     if (one.id === state.from && isPast) return false;
     const server = replicas.find(({ id }) => id === one.id);
     const pointed = countVoters(quorum, replicas.filter((other) => follows(other, one)));
-    if (server === undefined) {
-      return pointed > 0 && (voterNames === undefined || pointed + missing >= needed);
+    if (!server) {
+      return pointed > 0 && (!voterNames || pointed + missing >= needed);
     }
     if (!isCandidate(quorum, server) || most.includes(server)) return false;
-    if (voterNames === undefined && pointed > 0) return true;
+    if (!voterNames && pointed > 0) return true;
     const silent = silentStandbys(state, server).filter((name) =>
       voterNames?.has(name) ?? true
     ).length;
@@ -62,7 +62,7 @@ export function possibleCandidate(quorum: Quorum): ObservedServer | undefined {
  */
 function isAlone({ state, replicas, from }: Quorum): boolean {
   const leader = state.servers.find(({ id }) => id === state.from);
-  return state.to !== undefined && state.epoch === 0 && from === undefined &&
+  return state.to !== undefined && state.epoch === 0 && !from &&
     leader !== undefined &&
     replicas.length === state.servers.length - 1 &&
     replicas.every(({ view }) => view.timeline === replicas[0]?.view.timeline) &&

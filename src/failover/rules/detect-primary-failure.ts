@@ -75,7 +75,7 @@ export function stepInvestigation(
 ): Investigation {
   const positions = observations.replicas.map(({ id, position }): StreamPosition => {
     const known = before.positions.find((one) => one.id === id);
-    return known !== undefined && known.position >= position ? known : { id, position, since: now };
+    return known && known.position >= position ? known : { id, position, since: now };
   });
   const silentSince = observations.response === "silent" || observations.response === "broken"
     ? before.silentSince ?? now
@@ -100,12 +100,12 @@ function judge(
   const receiving = replicas.filter((one) => one.receiving);
   const [first] = receiving;
   const isPlain = response === "refused" || (response === "broken" && synchronous);
-  if (isPlain && first === undefined) return { is: "dead" };
+  if (isPlain && !first) return { is: "dead" };
   const moving = receiving.find(({ id }) =>
     investigation.positions.some((one) => one.id === id && now - one.since < STILL_MS)
   );
-  if (moving !== undefined) return doubtAfter(2 * STILL_MS, stillReceives(moving.id));
-  if (response === "refused" && first !== undefined) {
+  if (moving) return doubtAfter(2 * STILL_MS, stillReceives(moving.id));
+  if (response === "refused" && first) {
     return doubtAfter(2 * STILL_MS, `endpoint "${first.id}" is still connected to it`);
   }
   const isSilent = now - (investigation.silentSince ?? now) >= STILL_MS;

@@ -18,8 +18,8 @@ export function finishFailover(quorum: Quorum): FailoverStep | undefined {
   const timeline = primary?.view.timeline ?? Infinity;
   // A primary with an older timeline than a replica is an old primary, whatever it reports.
   const isOld = timeline <= quorum.state.epoch || timeline < newestTimeline(quorum);
-  if (primary === undefined || isOld) return undefined;
-  if (second !== undefined) return refuseRivals([primary, second]);
+  if (!primary || isOld) return undefined;
+  if (second) return refuseRivals([primary, second]);
   return repointReplicas(quorum, primary) ?? { do: "done", primary: primary.id };
 }
 

@@ -14,7 +14,7 @@ export function missingStandbys({ voterNames, state }: Quorum): readonly string[
   const { servers } = state;
   const known = servers.map(({ name, view }) => view?.name ?? name);
   // A server that has never answered may have the name.
-  if (voterNames === undefined || known.includes(undefined)) return [];
+  if (!voterNames || known.includes(undefined)) return [];
   return [...voterNames].filter((name) => !known.includes(name));
 }
 

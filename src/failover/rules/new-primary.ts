@@ -15,5 +15,5 @@ export function newPrimaryIn(state: FailoverState): AnsweringServer | undefined 
     (one.view.timeline ?? Infinity) > state.epoch && !isStray(quorum, one)
   );
   const [first, second] = newestPrimaries(newer);
-  return second === undefined ? first : undefined;
+  return second ? undefined : first;
 }

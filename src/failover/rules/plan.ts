@@ -45,15 +45,15 @@ import { abortFailover } from "./repoint-replicas.ts";
 export function nextFailoverStep(state: FailoverState): FailoverStep {
   const quorum = computeQuorum(state);
   const finished = refuseBesideStray(quorum) ?? finishFailover(quorum);
-  if (finished !== undefined) return finished;
+  if (finished) return finished;
   const decided = committedCandidate(quorum);
   const from = livingPrimary(quorum);
-  if (decided === undefined && from !== undefined) {
+  if (!decided && from) {
     return abortFailover(quorum, from, `${from.id} answers again`);
   }
   const most = mostAdvanced(quorum.replicas);
   const candidate = decided ?? most.find(({ id }) => id === state.to) ?? most[0];
-  if (candidate === undefined) return refuse("no replica answers");
+  if (!candidate) return refuse("no replica answers");
   return requireQuorum(quorum, decided) ??
     (decided ? undefined : requireEvidence(quorum) ?? requireStandby(quorum, candidate)) ??
     lockServers(quorum.replicas) ??
@@ -81,8 +81,8 @@ export function requireQuorum(quorum: Quorum, decided?: AnsweringServer): Failov
         `${state.from} back, or another server with that timeline`,
     );
   }
-  const perhaps = decided === undefined ? possibleCandidate(quorum) : undefined;
-  if (perhaps !== undefined) {
+  const perhaps = decided ? undefined : possibleCandidate(quorum);
+  if (perhaps) {
     return refuse(
       `${perhaps.id} may already be the new primary. If it was the primary before, fail over by hand: failover(from, to)`,
     );

@@ -16,7 +16,7 @@ export function promoteCandidate(quorum: Quorum, candidate: AnsweringServer): Fa
   const absent = awaitStandbys(state, others, candidate);
   const { synchronous } = candidate.view;
   const astray = others.find((one) => !follows(one, candidate));
-  if (astray !== undefined) return { do: "follow", id: astray.id, to: candidate.followAt };
+  if (astray) return { do: "follow", id: astray.id, to: candidate.followAt };
   // A first list of standbys takes effect only when the checkpointer reads it, which a busy disk can delay for seconds
   // (`SyncRepUpdateSyncStandbysDefined`).
   return (synchronous === 0 ? absent : undefined) ??

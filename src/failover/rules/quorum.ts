@@ -77,7 +77,7 @@ export function newestPrimaries(servers: readonly AnsweringServer[]): readonly A
 /** The old primary, if it still answers as a primary and no server has a newer timeline. */
 export function livingPrimary(quorum: Quorum): AnsweringServer | undefined {
   const { from } = quorum;
-  return from === undefined || isReplica(from) || hasOldTimeline(quorum, from) ? undefined : from;
+  return !from || isReplica(from) || hasOldTimeline(quorum, from) ? undefined : from;
 }
 
 /** How many of these servers may confirm a commit. */
@@ -100,7 +100,7 @@ export function silentStandbys(
   { view }: AnsweringServer,
 ): readonly string[] {
   const answering = servers.map((one) => one.view?.name);
-  return servers.flatMap(({ view, name }) => view === undefined ? name ?? [] : [])
+  return servers.flatMap(({ view, name }) => view ? [] : name ?? [])
     .filter((name) => view.standbys.includes(name) && !answering.includes(name));
 }
 

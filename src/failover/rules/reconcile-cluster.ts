@@ -33,19 +33,19 @@ export function nextReconciliationStep(state: FailoverState): FailoverStep {
   const quorum = computeQuorum(state);
   const { all, from } = quorum;
   const stray = refuseBesideStray(quorum);
-  if (stray !== undefined) return stray;
+  if (stray) return stray;
   const [primary, second] = newestPrimaries(all);
   const timeline = primary?.view.timeline ?? state.epoch;
   const isOld = timeline < newestTimeline(quorum);
   // Beside a running primary, a newer timeline that no replica follows is no failover to complete.
   const isCopy = primary && primary !== from && from?.view.role === "primary" &&
     !hasFollowers(primary, all);
-  if (primary === undefined || second !== undefined || isOld || isCopy) {
+  if (!primary || second || isOld || isCopy) {
     return refuse("the primary is unknown");
   }
   const under: FailoverState = { ...state, from: primary.id, epoch: timeline };
   // A failover past its commit point has to be completed, and its coordinator may be gone.
-  if (committedCandidate(computeQuorum(under)) !== undefined) return nextFailoverStep(under);
+  if (committedCandidate(computeQuorum(under))) return nextFailoverStep(under);
   return repointReplicas(quorum, primary) ?? synchronise(quorum, primary) ??
     { do: "done", primary: primary.id };
 }
@@ -57,7 +57,7 @@ function synchronise({ state, all }: Quorum, primary: AnsweringServer): Failover
   if (count === 0) return undefined;
   // A replica's setting is evidence of the primary's (`synchronous-evidence.ts`), so its count is never the higher one.
   const ahead = replicas.find((one) => follows(one, primary) && one.view.synchronous > inForce);
-  if (ahead !== undefined) {
+  if (ahead) {
     return lockServers([ahead, primary]) ??
       { do: "synchronise", id: ahead.id, count: inForce, names: before };
   }
@@ -77,7 +77,7 @@ function synchronise({ state, all }: Quorum, primary: AnsweringServer): Failover
     if (one === primary) return behind.length === 1;
     return one.view.synchronous === inForce || (known && hasCaughtUp(one.view, known));
   });
-  if (next === undefined) return { do: "await", what: "the replicas catch up" };
+  if (!next) return { do: "await", what: "the replicas catch up" };
   // All locks together, so that two processes never add names at the same time.
   return lockServers([...streaming, primary]) ??
     { do: "synchronise", id: next.id, count: countOf(next), names };

@@ -32,9 +32,9 @@ export function repointReplicas(
     .sort((a, b) => Number(hasFollowers(b, all)) - Number(hasFollowers(a, all)));
   const refusing = primary.view.refusesWrites ? [primary] : [];
   const locks = lockServers([...movable, ...refusing]);
-  if (locks !== undefined) return locks;
+  if (locks) return locks;
   const [first] = movable;
-  if (first !== undefined) return { do: "follow", id: first.id, to: primary.followAt };
+  if (first) return { do: "follow", id: first.id, to: primary.followAt };
   if (refusing.length > 0) return { do: "refuseWrites", id: primary.id, refuses: false };
   const coming = established
     ? []
@@ -54,7 +54,7 @@ function mayMove({ state, all }: Quorum, one: AnsweringServer, established: bool
     return established || !isPrepared(one) || silentStandbys(state, one).length === 0;
   }
   const leader = all.find((other) => follows(one, other));
-  if (leader !== undefined) return !isReplica(leader) || leader.view.receiving || established;
+  if (leader) return !isReplica(leader) || leader.view.receiving || established;
   // The server it follows does not answer, and may be the next primary. Or that server is no endpoint of this client.
   return established && !one.view.receiving;
 }

@@ -48,7 +48,7 @@ function isLater(view: ServerView, { timeline = 0, forkedAt }: ServerView): bool
 export function refuseBesideStray(quorum: Quorum): FailoverStep | undefined {
   const { all } = quorum;
   const stray = all.find((one) => isStray(quorum, one));
-  if (stray === undefined) return undefined;
+  if (!stray) return undefined;
   return refuse(
     `${stray.id} reports itself as a primary, and no replica follows it: if it is a ` +
       `restored backup, stop it. If it is to be the primary, point the replicas at it, or call failover(from, to)`,

@@ -23,19 +23,19 @@ import { abortFailover } from "./repoint-replicas.ts";
 export function nextSwitchoverStep(state: FailoverState): FailoverStep {
   const quorum = computeQuorum(state);
   const finished = refuseBesideStray(quorum) ?? finishFailover(quorum);
-  if (finished !== undefined) return finished;
+  if (finished) return finished;
   const from = livingPrimary(quorum);
-  if (from === undefined) {
+  if (!from) {
     return refuse(`${state.from} does not answer as the primary: that is a failover`);
   }
   const locks = lockServers([from, ...quorum.replicas]);
-  if (locks !== undefined) return locks;
+  if (locks) return locks;
   const decided = committedCandidate(quorum);
-  if (decided !== undefined) {
+  if (decided) {
     return fenceReplicas(quorum, decided) ?? promoteCandidate(quorum, decided);
   }
   const heir = quorum.replicas.find(({ id }) => id === state.to);
-  if (heir === undefined) {
+  if (!heir) {
     return abortFailover(quorum, from, `${state.to} does not answer as a replica`);
   }
   const obstacle = whatForbids(quorum, from, heir);

@@ -21,7 +21,7 @@ const LASTS_MS = 2_000;
 export function storeToAsk(client: FailoverClient, now: number): SharedState | undefined {
   const { sharedState, waitQueue, requestWatchdog, settings: { recovery } } = client;
   // With background timers the client syncs regularly, and probes have idle connections.
-  if (requestWatchdog === undefined || recovery.failover !== "automatic") return undefined;
+  if (!requestWatchdog || recovery.failover !== "automatic") return undefined;
   if (sharedState?.cached?.probes !== true || sharedState.circuit.phase !== "closed") {
     return undefined;
   }

@@ -58,13 +58,13 @@ export function waitWithoutEndpoint(
   const search = maySearch(client, operation) ? FOR_SEARCH : undefined;
   if (nowhere.because === "circuits") {
     // An endpoint that a person isolated comes back only when a person releases it.
-    if (nowhere.retryAfterMs === undefined && runningFailover === undefined) return search;
+    if (nowhere.retryAfterMs === undefined && !runningFailover) return search;
     const out = endpointsOf(client, nowhere.members);
     return waitForPrimary(client, operation) ?? search ??
       (needsPrimary(client, operation) ? undefined : waitForRecovery(client, operation, out));
   }
   // Roles that were never asked for are no outage.
-  if (search !== undefined && !isOutageKnown(client)) return search;
+  if (search && !isOutageKnown(client)) return search;
   const all = [...endpoints.values()];
   const isForPrimary = operation.bookmark !== undefined || couldServe(all, "primary", operation);
   const rejoining = all.filter((endpoint) => isRejoining(endpoint, operation.now));
@@ -94,7 +94,7 @@ export function waitAfterFailure(
   const skipsRetries = isLast || kind === "overloaded";
   const isForPrimary = isOfPrimary && (skipsRetries || isWaitBetterThanRetry(client, kind));
   const forPrimary = isForPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
-  if (forPrimary === undefined && !skipsRetries) return undefined;
+  if (!forPrimary && !skipsRetries) return undefined;
   for (const id of operation.tried) noteFailure(client, client.endpoints.get(id));
   return forPrimary ?? waitWithoutFailover(client, operation, endpoint, isOfPrimary);
 }
@@ -128,9 +128,9 @@ export function waitForPrimary(
   missed?: HealthEndpoint,
 ): Wait | undefined {
   if (!isServedByPrimary(operation)) return undefined;
-  if (missed === undefined && availablePrimary(client) !== undefined) return undefined;
+  if (!missed && availablePrimary(client)) return undefined;
   // The primary is back, and its circuit admits one call at a time.
-  const isOnTrial = missed === undefined &&
+  const isOnTrial = !missed &&
     [...client.endpoints.values()].some((one) =>
       isKnownPrimary(one) && describeNow(client, one).phase === "halfOpen" &&
       hasAnswered(client, one)
@@ -138,7 +138,7 @@ export function waitForPrimary(
   const policy = isOnTrial || beginPrimarySearch(client, missed)
     ? primaryPolicy(client)
     : undefined;
-  if (policy === undefined) return undefined;
+  if (!policy) return undefined;
   const isBuffered = client.waitQueue.buffer.phase !== "idle";
   return { policy, needsPrimary: isBuffered && needsPrimary(client, operation) };
 }
@@ -174,9 +174,9 @@ function mayRunAgain(
 function maySearch(client: FailoverClient, operation: FailoverOperation): boolean {
   const { work, preference, bookmark, scope } = operation;
   // If no replica has what the session wrote, only the primary can serve the read.
-  const takesReplica = work === "read" && preference.mode !== "primary" && bookmark === undefined;
+  const takesReplica = work === "read" && preference.mode !== "primary" && !bookmark;
   if (takesReplica && !hasUnknownHost(client)) return false;
-  if (client.runningFailover !== undefined) return true;
+  if (client.runningFailover) return true;
   return !operation.searched && (scope.pending.primarySearch !== undefined ||
     unheardEndpoint(client) !== undefined ||
     client.runtime.clock.now() - client.searchedAt >= MIN_INTERVAL_MS);
@@ -198,5 +198,5 @@ function isServedByPrimary({ work, preference, bookmark }: FailoverOperation): b
 /** Whether only a primary that takes writes can serve the call. One that refuses them still serves reads. */
 function needsPrimary(client: FailoverClient, operation: FailoverOperation): boolean {
   return (operation.work === "write" || operation.preference.mode === "primary") &&
-    readerFor(client, operation) === undefined;
+    !readerFor(client, operation);
 }

@@ -20,7 +20,7 @@ import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
  */
 export function searchPrimary(scope: FailoverScope): Promise<void> {
   const underway = scope.pending.primarySearch;
-  if (underway === undefined) return beginSearch(scope);
+  if (!underway) return beginSearch(scope);
   return joinOrRepeat(scope.heartbeat, underway, () => beginSearch(scope));
 }
 
@@ -41,7 +41,7 @@ function beginSearch(scope: FailoverScope): Promise<void> {
 export function connectDuringSearch(scope: FailoverScope): void {
   const { client: { endpoints }, pending } = scope;
   const [endpoint] = endpoints.values();
-  if (endpoints.size > 1 || endpoint === undefined || pending.primarySearch === undefined) return;
+  if (endpoints.size > 1 || !endpoint || !pending.primarySearch) return;
   if (endpoint.member.role !== "unknown" || !isUnasked(endpoint)) return;
   const pool = scope.poolOf(endpoint);
   void pool.growTowards(pool.permits.most - 1, "first need");
@@ -54,7 +54,7 @@ export function awaitContest({ client, pending }: FailoverScope): Promise<unknow
   );
   const asked = [...pending.probes].filter(([{ id, member: { said: lastReport, absence } }]) =>
     // A rival may have left read-only mode.
-    undecided.includes(id) || (lastReport?.report.isReadOnly === true && absence === undefined)
+    undecided.includes(id) || (lastReport?.report.isReadOnly === true && !absence)
   );
   return Promise.all(asked.map(([, answer]) => answer));
 }

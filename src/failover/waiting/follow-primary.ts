@@ -19,7 +19,7 @@ import { isUnanswered } from "../../health/rules/health-state.ts";
 export function beginPrimarySearch(client: FailoverClient, missed?: HealthEndpoint): boolean {
   const { waitQueue } = client;
   const policy = primaryPolicy(client);
-  if (policy === undefined) return false;
+  if (!policy) return false;
   // Without background timers, nothing has noticed that the last outage has ended.
   applyBufferingEvent(client, "tick");
   if (waitQueue.buffer.phase === "idle") admitToPrimary(client);
@@ -29,7 +29,7 @@ export function beginPrimarySearch(client: FailoverClient, missed?: HealthEndpoi
   const isBuffering = waitQueue.buffer.phase === "buffering";
   const isNews = isBuffering && !wasBuffering;
   // Where nothing says that a failover comes, the search begins with the first call that waits.
-  if (policy === FAILOVER && (isNews || waitQueue.nextRoundTimer === undefined)) {
+  if (policy === FAILOVER && (isNews || !waitQueue.nextRoundTimer)) {
     startSearch(client);
   }
   return isBuffering;
@@ -37,7 +37,7 @@ export function beginPrimarySearch(client: FailoverClient, missed?: HealthEndpoi
 
 /** No waiting call goes to the endpoint before it has answered again. */
 export function noteFailure(client: FailoverClient, endpoint: HealthEndpoint | undefined): void {
-  if (endpoint === undefined) return;
+  if (!endpoint) return;
   const outage = outageOf(client, endpoint);
   outage.failedAt = outage.neededAt;
   client.waitQueue.newPrimaries.delete(endpoint);
@@ -52,13 +52,13 @@ export function watchPrimary(client: FailoverClient): void {
     if (isCounted) noteLostPrimary(client, id, from === "primary");
     const endpoint = client.endpoints.get(id);
     const isSought = waitQueue.searchingSince !== undefined || waitQueue.buffer.phase !== "idle";
-    if (endpoint === undefined || to !== "primary" || !isSought) return admitWaiting(client);
+    if (!endpoint || to !== "primary" || !isSought) return admitWaiting(client);
     waitQueue.newPrimaries.add(endpoint);
     admitNews(client, endpoint);
   });
   bus.on("probe", ({ endpoint: id, failed, at, elapsedMs }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint === undefined || !isKnownPrimary(endpoint)) return;
+    if (!endpoint || !isKnownPrimary(endpoint)) return;
     // A database that answers calls is only too busy for its probes.
     const isOut = isUnanswered(failed) &&
       endpoint.answeredAt <= at - elapsedMs;

@@ -41,12 +41,12 @@ export function missingEndpoint(
   how: Wait | undefined,
   cause: () => Error = () => whyUnserved(client, operation),
 ): MissingFacts | undefined {
-  if (how === undefined || operation.pinnedConnection?.lease !== undefined) return undefined;
+  if (!how || operation.pinnedConnection?.lease) return undefined;
   const { waitQueue } = client;
   const { policy, needsPrimary } = how;
   const { ticket } = operation;
   operation.ticket = undefined;
-  if (ticket !== undefined) returnTicket(client, ticket, "unanswered");
+  if (ticket) returnTicket(client, ticket, "unanswered");
   const { buffer, limits } = waitQueue;
   const until = Math.min(
     waitEndsAt(policy, operation, limits.windowMs),
@@ -55,7 +55,7 @@ export function missingEndpoint(
   if (!(operation.now < until) || (client.closed && policy.failsWith === "cause")) return undefined;
   if (operation.attempts === 0) waitQueue.untriedAt = operation.now;
   const call = joinQueue(client, operation, how, Math.min(until, operation.connectBy));
-  if (call !== undefined) return waitInQueue(client, call, cause);
+  if (call) return waitInQueue(client, call, cause);
   if (policy.failsWith === "cause") return undefined;
   throw new NoPrimaryError(
     "There is no primary, and the queue is full: raise buffer.maxWrites or buffer.maxBytes",
@@ -72,12 +72,12 @@ function waitInQueue(
   const { operation, policy } = call;
   const { runningFailover, requestWatchdog } = client;
   if (policy.awaits === "endpoint") ensureRounds(client);
-  else if (runningFailover === undefined) {
+  else if (!runningFailover) {
     connectDuringSearch(operation.scope);
     void searchPrimary(operation.scope);
   }
   // A failover that fails may leave the old primary in place, which no event reports.
-  if (requestWatchdog === undefined) {
+  if (!requestWatchdog) {
     void runningFailover?.over.then(() => {
       if (call.state === "waiting") (call.needsPrimary ? admitToPrimary : admitWaiting)(client);
     });
@@ -86,10 +86,10 @@ function waitInQueue(
   const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
   const review = (end: WaitEnd) => leave(client, call, end, cause);
   const next = (): MissingFacts => {
-    if (requestWatchdog !== undefined) runRoundIfDue(client, call);
+    if (requestWatchdog) runRoundIfDue(client, call);
     const limitMs = Math.max(0, call.until - client.runtime.clock.now());
     const isOver = call.state !== "waiting" || limitMs === 0;
-    if (isOver || requestWatchdog === undefined) {
+    if (isOver || !requestWatchdog) {
       const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
       // The call takes the connection of the probe that has admitted it. Otherwise it would log in.
       const request = () => woken.then(() => operation.scope.pending.connectionsReturned);
@@ -133,7 +133,7 @@ function leave(
   if (policy.awaits === "endpoint") return undefined;
   const unheard = unheardEndpoint(client);
   const retry = unheard ? retryLogin(unheard, operation) : undefined;
-  operation.searched = retry === undefined;
+  operation.searched = !retry;
   operation.laggingReplicas = [];
   return retry;
 }

@@ -22,7 +22,7 @@ export function noteWriteRefusal(
 ): WriteRefusals {
   const now = runtime.clock.now();
   const known = endpoint.refusals;
-  if (known !== undefined && now - known.metAt < REFUSAL_VALID_MS) {
+  if (known && now - known.metAt < REFUSAL_VALID_MS) {
     known.metAt = now;
     return known;
   }
@@ -74,12 +74,12 @@ function needsNewSession(
   }
   // Open sessions do not show that a lone replica's address, or a rival of the primary, takes writes by now.
   const { role, said: lastReport, absence } = endpoint.member;
-  const mayBeOld = absence === undefined &&
+  const mayBeOld = !absence &&
     (endpoints.size === 1
-      ? role === "replica" && lostPrimary === undefined
+      ? role === "replica" && !lostPrimary
       : role !== "primary" && lastReport?.report.isReadOnly === true);
   const refusals = mayBeOld ? noteWriteRefusal(client, endpoint) : endpoint.refusals;
-  if (refusals === undefined) return false;
+  if (!refusals) return false;
   // The address may move on while the read-only server stays up (blue/green).
   const mayMove = (mayBeOld || describeNow(client, endpoint).refusesWritesMs !== undefined) &&
     loginDueInMs(refusals, now, MIN_INTERVAL_MS) === 0;

@@ -18,7 +18,7 @@ import { describeNow, describeServer, RANK } from "../../health/server-descripti
 export function primaryPolicy(client: FailoverClient): WaitPolicy | undefined {
   const { windowMs, expectsFailover, waitsForRecovery } = client.waitQueue.limits;
   if (windowMs === 0) return undefined;
-  if (expectsFailover || client.runningFailover !== undefined || isJustLost(client)) {
+  if (expectsFailover || client.runningFailover || isJustLost(client)) {
     return FAILOVER;
   }
   return waitsForRecovery && mayHavePrimarySoon(client) ? RECOVERY : undefined;
@@ -54,7 +54,7 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
 /** An endpoint that has not told its role and may be asked again, where no primary is known or waited for. */
 export function unheardEndpoint(client: FailoverClient): FailoverEndpoint | undefined {
   const all = [...client.endpoints.values()];
-  if (all.some(isKnownPrimary) || primaryPolicy(client) !== undefined) return undefined;
+  if (all.some(isKnownPrimary) || primaryPolicy(client)) return undefined;
   return all.find((one) =>
     one.member.role === "unknown" && describeNow(client, one).phase === "closed"
   );
@@ -170,7 +170,7 @@ export function readerFor(
   if (!isRead && !operation.mayOnlyRead) return undefined;
   if (takesLoneReplica(client, operation)) return [...client.endpoints.values()][0];
   const refusing = refusingPrimary(client);
-  if (refusing === undefined || isRead) return refusing;
+  if (!refusing || isRead) return refusing;
   const isFenced = describeNow(client, refusing).reasons.includes("fenced");
   return isFenced || isHandingOver(client, refusing) ? undefined : refusing;
 }

@@ -50,7 +50,7 @@ export function ensureRounds(client: FailoverClient): void {
   const isFirst = waitQueue.forPrimary.size + waitQueue.others.size === 1;
   if (waitQueue.buffer.phase === "buffering" && waitQueue.searchingSince === undefined) {
     startSearch(client);
-  } else if (isFirst || waitQueue.nextRoundTimer === undefined) scheduleSoon(client);
+  } else if (isFirst || !waitQueue.nextRoundTimer) scheduleSoon(client);
 }
 
 /** Where I/O belongs to requests, one waiting request runs the round that is due for all. */
@@ -61,7 +61,7 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
   if (call.state !== "waiting") return;
   // A search is the request's own, and ends its wait by itself. The end of another request's failover does not.
   if (call.policy.awaits === "search") {
-    return scope.pending.primarySearch === undefined ? admitWaiting(client) : undefined;
+    return scope.pending.primarySearch ? undefined : admitWaiting(client);
   }
   const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;
   const { subrequests, searcher = call } = waitQueue;
@@ -76,7 +76,7 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
     waitQueue.searcher = call;
     round(scope, now, maySpend);
   }
-  if (sharedState !== undefined && isToBeAsked(client, sharedState, now)) {
+  if (sharedState && isToBeAsked(client, sharedState, now)) {
     waitQueue.searcher = call;
     scope.keep(hear(scope, sharedState));
   }
@@ -102,7 +102,7 @@ async function hear(scope: FailoverScope, sharedState: SharedState): Promise<voi
 
 /** Rounds keep their distance. */
 function scheduleSoon(client: FailoverClient): void {
-  if (client.requestWatchdog !== undefined) return;
+  if (client.requestWatchdog) return;
   const delayMs = client.waitQueue.roundAt + ROUND_MS - client.runtime.clock.now();
   client.waitQueue.nextRoundTimer?.cancel();
   if (delayMs > 0) schedule(client, delayMs);
@@ -128,7 +128,7 @@ function nextRound(client: FailoverClient): void {
 function nextInMs(client: FailoverClient, now: number): number | undefined {
   const { waitQueue, runtime } = client;
   const { buffer, forPrimary, others, lostPrimary } = waitQueue;
-  if (buffer.phase !== "buffering" && availablePrimary(client) !== undefined) {
+  if (buffer.phase !== "buffering" && availablePrimary(client)) {
     waitQueue.searchingSince = undefined;
   }
   const isExpected = (lostPrimary !== undefined || primaryPolicy(client) === FAILOVER) &&
@@ -147,7 +147,7 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
   releaseSlowTickets(client, now);
   admitWaiting(client);
   // A failover in this process queries all servers itself.
-  if (client.runningFailover !== undefined) return;
+  if (client.runningFailover) return;
   for (const endpoint of endpointsToProbe(scope, now)) {
     const isFree = endpoint.connector.transport !== "http" && scope.poolOf(endpoint).hasIdle;
     if (!(isFree || maySpend) || !takesProbe(scope, endpoint, now)) continue;
@@ -169,12 +169,12 @@ function probeAndAdmit(
 ): void {
   const { client } = scope;
   const onProbed = (found: ProbeResult): void => {
-    if (found.report !== undefined) admitNews(client, endpoint);
+    if (found.report) admitNews(client, endpoint);
   };
   scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(onProbed));
   const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
   const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
-  if (overtaking !== undefined) scope.keep(overtaking.then(onProbed));
+  if (overtaking) scope.keep(overtaking.then(onProbed));
 }
 
 /** Counts a probe, unless the endpoint is full or wakes up, and its pause is not over. A new call shortens the pause. */
@@ -186,7 +186,7 @@ function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number)
   const { fullProbes, untriedAt = -Infinity } = waitQueue;
   const last = fullProbes.get(endpoint);
   let count = 1;
-  if (last !== undefined && answeredAt(endpoint) < last.askedAt) {
+  if (last && answeredAt(endpoint) < last.askedAt) {
     const pauseMs = untriedAt >= last.askedAt
       ? Math.min(last.pauseMs, 1.5 * ROUND_MS)
       : last.pauseMs;
@@ -208,7 +208,7 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
     // A database that scales to zero is woken only for a call that waits.
     (isWaitedFor || describeNow(client, endpoint).sleep === undefined)
   );
-  if (searchingSince === undefined || availablePrimary(client) !== undefined) {
+  if (searchingSince === undefined || availablePrimary(client)) {
     // A full primary is asked rarely, so its successor has to show a failover.
     const mayBeReplaced = all.some((one) => isKnownPrimary(one) && !hasAnswered(client, one));
     return all.filter((endpoint) =>

@@ -43,7 +43,7 @@ export async function reroute(
   const missing = isRefusing(client, refused)
     ? missingEndpoint(client, operation, waitForPrimary(client, operation, refused))
     : undefined;
-  if (missing === undefined) {
+  if (!missing) {
     if (operation.reroutes <= 1 && await inquiry) return;
     throw cause();
   }

@@ -75,8 +75,8 @@ function reportEnded(client: FailoverClient, elapsedMs: number): void {
   const { waitQueue, requestWatchdog, bus, endpoints } = client;
   const { counts, buffer, atBegin } = waitQueue;
   // Without background timers only waiting calls search for the primary, and none is left.
-  if (requestWatchdog !== undefined) waitQueue.searchingSince = undefined;
-  if (atBegin === undefined) return;
+  if (requestWatchdog) waitQueue.searchingSince = undefined;
+  if (!atBegin) return;
   waitQueue.atBegin = undefined;
   counts.lastPauseMs = elapsedMs;
   bus.emit({
@@ -128,7 +128,7 @@ export function joinQueue(
   }
   (needsPrimary ? waitQueue.forPrimary : waitQueue.others).add(call);
   client.requestWatchdog?.add(call, operation.now);
-  if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && waitQueue.atBegin === undefined) {
+  if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && !waitQueue.atBegin) {
     waitQueue.atBegin = { ...counts };
     client.bus.emit({ type: "buffer", phase: "begun", windowMs: limits.windowMs });
   }
@@ -170,7 +170,7 @@ function admitReaders(client: FailoverClient): void {
   if (buffer.phase !== "buffering") return;
   for (const call of forPrimary.clear()) {
     const reader = readerFor(client, call.operation);
-    if (reader !== undefined && isAvailable(client, reader)) endWait(client, call, "admitted");
+    if (reader && isAvailable(client, reader)) endWait(client, call, "admitted");
     else forPrimary.add(call);
   }
 }
@@ -181,7 +181,7 @@ function admitOthers(client: FailoverClient): void {
   for (const call of others.clear()) {
     // Most calls wait for the same as the one before them.
     if (
-      (held === undefined || !isSameWait(held, call)) &&
+      (!held || !isSameWait(held, call)) &&
       mayGoOn(client, call.policy, call.operation)
     ) {
       endWait(client, call, "admitted");
@@ -205,8 +205,8 @@ function mayGoOn(
   operation: FailoverOperation,
 ): boolean {
   if (policy.awaits === "search") {
-    return client.runningFailover === undefined &&
-      operation.scope.pending.primarySearch === undefined;
+    return !client.runningFailover &&
+      !operation.scope.pending.primarySearch;
   }
   // Reads that went to a new primary all at once would take its connections from the calls that are admitted in turn.
   const isPrimaryBusy = client.waitQueue.buffer.phase === "draining";
@@ -222,13 +222,13 @@ export function admitToPrimary(client: FailoverClient): void {
   const { waitQueue } = client;
   if (waitQueue.buffer === notBuffering) return;
   const endpoint = availablePrimary(client);
-  if (endpoint === undefined && primaryPolicy(client) !== undefined) return;
+  if (!endpoint && primaryPolicy(client)) return;
   applyBufferingEvent(client, "found");
   // While the circuit is not closed each call is a half-open trial: one at a time.
   const most = endpoint && describeNow(client, endpoint).phase !== "closed" ? 1 : Infinity;
   while (mayAdmit(waitQueue.buffer, waitQueue.tickets.size) && waitQueue.tickets.size < most) {
     const call = next(waitQueue);
-    if (call === undefined) break;
+    if (!call) break;
     const ticket = { at: client.runtime.clock.now() };
     call.operation.ticket = ticket;
     waitQueue.tickets.add(ticket);
@@ -238,9 +238,7 @@ export function admitToPrimary(client: FailoverClient): void {
 }
 
 function next({ forPrimary, searcher }: WaitQueue): WaitingCall | undefined {
-  return searcher?.needsPrimary === true && forPrimary.delete(searcher)
-    ? searcher
-    : forPrimary.take();
+  return searcher?.needsPrimary && forPrimary.delete(searcher) ? searcher : forPrimary.take();
 }
 
 /** An admitted call has ended. An answer raises the number of calls admitted at once; no answer leaves it as it is. */

@@ -37,7 +37,7 @@ export async function askOverAny<T>(
   };
   const idle = borrowIdle(scope, endpoint, scope.poolOf(endpoint).takeIdle("probe"));
   try {
-    if (idle !== undefined) return await ask(idle, bound.limitMs / 2, clock.now());
+    if (idle) return await ask(idle, bound.limitMs / 2, clock.now());
   } catch {
     // Only that connection may be dead.
   }

@@ -29,7 +29,7 @@ export function borrowIdle(
   lease: Lease | undefined,
   isLent = false,
 ): BorrowedConnection | undefined {
-  if (lease === undefined) return undefined;
+  if (!lease) return undefined;
   return {
     connection: lease.connection,
     lease,

@@ -24,14 +24,14 @@ export async function compareLag(
 ): Promise<void> {
   const { client } = scope;
   if (settleLag(client, endpoint)) return;
-  if (endpoint.replication?.lacks === undefined) {
+  if (!endpoint.replication?.lacks) {
     const asking = Promise.all(primariesToAsk(client, endpoint).map((one) => probe(scope, one)));
     scope.keep(asking);
     await wait(scope, undefined, SILENCE_MS.lag, asking);
     if (scope.over || settleLag(client, endpoint, "primary")) return;
   }
   await wait(scope, undefined, TRANSIT_MS);
-  if (scope.over || endpoint.lagReading === undefined) return;
+  if (scope.over || !endpoint.lagReading) return;
   await probe(scope, endpoint, "full");
   if (!scope.over) settleLag(client, endpoint, "both");
 }
@@ -51,7 +51,7 @@ export function probeForComparison(
   for (const one of member.role === "primary" ? endpoints.values() : []) {
     const isUnjudged = isInDoubt(topology, one.member) &&
       one.member.presumption?.epoch === undefined;
-    if (isUnjudged && one.member.absence === undefined) scope.keep(probe(scope, one));
+    if (isUnjudged && !one.member.absence) scope.keep(probe(scope, one));
   }
   const others = endpointsOf(scope.client, comparedWith(topology, member));
   if (others.length === 0) return undefined;

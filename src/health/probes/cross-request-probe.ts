@@ -29,7 +29,7 @@ export async function shareProbe(
 ): Promise<ProbeResult> {
   for (let awaited = 0; awaited < MAX_AWAITED; awaited++) {
     const found = await resultOfOther(scope, endpoint);
-    if (found !== undefined) return found;
+    if (found) return found;
     if (!isUnderWay(scope, endpoint)) break;
   }
   const { sharedProbe } = endpoint;

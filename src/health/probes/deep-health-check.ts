@@ -40,11 +40,11 @@ export async function runDeepHealthCheck(
   // With a store the figure may be another process's, and expires by its age.
   if (known.role !== "replica" || !(isKept || client.sharedMonitoring)) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if ((isKept || endpoint.isLagWanted === true) && failedMeasurement === undefined) {
+  else if ((isKept || endpoint.isLagWanted) && failedMeasurement === undefined) {
     endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };
   }
-  if (endpoint.lagReading === undefined) endpoint.measuredAt = at;
+  if (!endpoint.lagReading) endpoint.measuredAt = at;
   else settleLag(client, endpoint);
   if (!isKept) {
     // The endpoint will not be measured again: the present values would count against it for ever.

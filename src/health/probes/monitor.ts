@@ -45,7 +45,7 @@ export function watchDoubts(client: HealthClient): void {
     if (to !== "open" && to !== "outdated" && to !== "suspect") return;
     const history = client.endpoints.get(id)?.probes;
     // Only the first doubt counts: failures that come and go would put the check off for ever.
-    if (history !== undefined && history.doubtedAt <= history.endedAt) {
+    if (history && history.doubtedAt <= history.endedAt) {
       history.doubtedAt = client.runtime.clock.now();
     }
     planProbes(client);
@@ -124,7 +124,7 @@ export async function runDueProbes(
   now: number = scope.client.runtime.clock.now(),
 ): Promise<void> {
   const { client } = scope;
-  if (client.closed || client.suspension?.stopsProbes === true) return;
+  if (client.closed || client.suspension?.stopsProbes) return;
   const running: Promise<void>[] = [];
   for (const endpoint of client.endpoints.values()) {
     if (dueAt(client, endpoint, now) <= now) running.push(runProbe(scope, endpoint));
@@ -223,7 +223,7 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
   if (!client.isMonitoring || !probesByClock(client)) {
     // Without a store the result is of use only to later requests, and the first of them has it checked.
     const isNew = health.state === "suspect" && now - endpoint.healthSince < FAST_INTERVAL_MS;
-    return isNew && client.sharedMonitoring === undefined ? "requests" : "doubts";
+    return isNew && !client.sharedMonitoring ? "requests" : "doubts";
   }
   const isWell = health.state === "alive" && circuit.phase === "closed";
   if (connector.scalesToZero === true) return dutyForSleeper(client, endpoint, isWell, now);
@@ -308,7 +308,7 @@ function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: num
   if (!background || !isMonitored(client, endpoint)) return;
   pool.warm(isInUse(client, endpoint));
   const lease = pool.takeIdle("probe");
-  if (lease === undefined) return;
+  if (!lease) return;
   // The process may have been frozen before it read the answer.
   lease.heardAt = pool.limits.mayFreeze ? askedAt : clock.now();
   pool.putBack(lease, clock.now());

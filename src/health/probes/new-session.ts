@@ -45,7 +45,7 @@ export async function askNewSession(
 ): Promise<ProbeResult> {
   const { client } = scope;
   if (scope.over || isRemoved(client, endpoint)) return NO_NEWS;
-  if (client.suspension?.stopsProbes === true) return NO_NEWS;
+  if (client.suspension?.stopsProbes) return NO_NEWS;
   const { clock } = client.runtime;
   if (scope.isRequest) {
     // A request has few connections: the probe that follows opens a new one.
@@ -61,14 +61,14 @@ export async function askNewSession(
     opened = await borrowNew(scope, endpoint, bound);
     const { connection } = opened;
     const report = await withTimeout(connection.inspect(), bound);
-    if (refusals !== undefined) refusals.takesWrites = await takesWrites(connection, report, bound);
+    if (refusals) refusals.takesWrites = await takesWrites(connection, report, bound);
     if (scope.over || isRemoved(client, endpoint)) throw new Error("closed");
     // A failover may have confirmed the role since, and this answer is older.
     if (!wasConfirmedSince(endpoint, askedAt)) {
       applyRoleReport(client, endpoint, report);
       probeRivals(scope, endpoint);
     }
-    if (refusals?.takesWrites === true) replaceReaders(client, endpoint, refusals);
+    if (refusals?.takesWrites) replaceReaders(client, endpoint, refusals);
     opened.giveBack(askedAt);
     return { alive: true, report };
   } catch {

@@ -75,12 +75,12 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
   const bound = boundOf(scope, limitMs);
   try {
     const lease = scope.poolOf(endpoint).takeIdle("probe");
-    if (lease === undefined) return await askOverNew(run, bound);
+    if (!lease) return await askOverNew(run, bound);
     // A firewall drops idle connections, and a healthy endpoint closes them: half of the time is
     // left for a new one.
     const half = { ...bound, limitMs: limitMs / 2 };
     const result = await askIdle(run, half, lease);
-    if (result !== undefined || scope.over || isRemoved(client, endpoint)) {
+    if (result || scope.over || isRemoved(client, endpoint)) {
       return result ?? notAsked(endpoint);
     }
     return await askOverNew(run, half);
@@ -131,7 +131,7 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
   const { role, said: lastReport } = endpoint.member;
   const report = lastReport?.report ??
     (role === "primary" || role === "replica" ? { role } : undefined);
-  if (report !== undefined) endpoint.lastError = undefined;
+  if (report) endpoint.lastError = undefined;
   else {
     recordError(endpoint, {
       kind: "misconfigured",
@@ -169,7 +169,7 @@ async function askIdle(
   lease?: Lease,
 ): Promise<ProbeResult | undefined> {
   const idle = borrowIdle(run.scope, run.endpoint, lease);
-  if (idle === undefined) return undefined;
+  if (!idle) return undefined;
   return await askOver(run, bound, idle, bound.clock.now()).catch(() => undefined);
 }
 
@@ -197,7 +197,7 @@ async function askInUse(
     const lease = limitMs > 0 ? await nextFree(pool, { ...bound, limitMs }, isFull) : undefined;
     if (isFull) pool.counts.probeRefusedAt = bound.clock.now();
     const result = lease ? await askIdle(run, bound, lease) : undefined;
-    if (result !== undefined) return result;
+    if (result) return result;
   }
   const isOpen = isAnyUsable(pool.leases) && !isAboutServer(failure, endpoint.connector.dialect);
   return isOpen ? NO_NEWS : undefined;
@@ -207,7 +207,7 @@ async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
   const { scope, endpoint, how } = run;
   const askedAt = bound.clock.now();
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
-  const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true ||
+  const isUrgent = !endpoint.member.said || endpoint.roleCheck.isWanted === true ||
     (how === "full" && endpoint.measurementAskedAt !== undefined);
   const asksRole = isUrgent && how === "full" ? "full" : isUrgent;
   const onProgress = followLogin(scope.client, endpoint);
@@ -231,7 +231,7 @@ async function askOver(
   try {
     const result = await runChecks(run, bound, borrowed);
     // The next write may need it again.
-    if (lease !== undefined && endpoint.roleCheck.isWanted === true) lease.heardAt = askedAt;
+    if (lease && endpoint.roleCheck.isWanted) lease.heardAt = askedAt;
     const before = endpoint.member.role;
     run.release = () => {
       const pool = scope.poolOf(endpoint);
@@ -261,7 +261,7 @@ async function runChecks(
   { connection, lease }: BorrowedConnection,
 ): Promise<ProbeResult> {
   const { scope: { client }, endpoint, how } = run;
-  const atLogin = lease === undefined ? connection.loginReport : undefined;
+  const atLogin = lease ? undefined : connection.loginReport;
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
   const told = atLogin?.report ?? await withTimeout(
@@ -273,7 +273,7 @@ async function runChecks(
   const report = noteReport(client, endpoint, { report: told, elapsedMs });
   // The first calls of a process wait for this report, and would wait for the deep check too.
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&
-    client.running > 0 && told.vitals === undefined;
+    client.running > 0 && !told.vitals;
   const failed = how === "full" && !isAwaited
     ? await runDeepHealthCheck(run, connection, bound, { ...told, ...report })
     : undefined;

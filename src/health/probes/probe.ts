@@ -65,16 +65,16 @@ export function probe(
 ): Promise<ProbeResult> {
   const { probes } = scope.pending;
   const underway = probes.get(endpoint);
-  if (underway !== undefined) {
+  if (underway) {
     return joinOrRepeat(scope.heartbeat, underway, () => {
       const current = probes.get(endpoint);
-      if (current !== undefined && current !== underway) return current;
+      if (current && current !== underway) return current;
       probes.delete(endpoint);
       endpoint.sharedProbe.since = undefined;
       return probe(scope, endpoint);
     });
   }
-  if (scope.client.suspension?.stopsProbes === true) return Promise.resolve(NO_NEWS);
+  if (scope.client.suspension?.stopsProbes) return Promise.resolve(NO_NEWS);
   const probing = scope.isRequest
     ? shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how))
     : probeAndRelease(scope, endpoint, how);
@@ -124,7 +124,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     ...(failed === undefined ? {} : { failed }),
   });
   noteWriteRefusal(client, endpoint, found);
-  if (found !== NO_NEWS && found.report === undefined) {
+  if (found !== NO_NEWS && !found.report) {
     // A probe that took longer was frozen with its process.
     const latest = startedAt + client.settings.pool.connectTimeoutMs;
     noteChecked(endpoint, Math.min(client.runtime.clock.now(), latest));
@@ -139,18 +139,18 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   // calls.
   endpoint.shared.needsProbe = false;
   const { report } = found;
-  if (report === undefined) return found;
+  if (!report) return found;
   endpoint.shared.probedAt = client.runtime.clock.now();
   updateHealth(client, endpoint, { type: "answered", by: "probe" });
   // The store may know that it is an old primary.
   const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
-  if (shared !== undefined) await shared;
+  if (shared) await shared;
   while (report.role === "primary" && contestsBeforeRecord(scope, endpoint)) {
     noteStage(client, endpoint, "answered");
     if (await wait(scope, undefined, POLL_MS) !== "late") break;
   }
   const earlier = report.role === "primary" ? earlierCandidate(client, endpoint) : undefined;
-  if (earlier !== undefined) await probe(scope, earlier);
+  if (earlier) await probe(scope, earlier);
   const { probes } = scope.pending;
   const apply = (): boolean => {
     holdAdmittedCalls(run);
@@ -169,7 +169,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     probeRivals(scope, endpoint);
     updateRejoinStatus(client, endpoint, report);
     const comparing = probeForComparison(scope, endpoint, probe);
-    if (comparing !== undefined) {
+    if (comparing) {
       // No call waits for the answers of other servers.
       run.resumeCalls?.();
       await comparing;
@@ -226,7 +226,7 @@ function applyReport(
   if (over || isRemoved(client, endpoint) || !takesTurn(client, endpoint, report)) return false;
   // A handshake that said "replica" meanwhile has not told the timeline.
   const { role, said: lastReport } = endpoint.member;
-  const isFirst = lastReport === undefined && role === "replica" && report.role === role;
+  const isFirst = !lastReport && role === "replica" && report.role === role;
   const isNews = (isFirst || !wasConfirmedSince(endpoint, askedAt)) &&
     !isRepeatedPrimaryClaim(client, endpoint, report);
   if (isNews) applyRoleReport(client, endpoint, report);
@@ -242,7 +242,7 @@ function noteWriteRefusal(
   endpoint: HealthEndpoint,
   found: ProbeResult,
 ): void {
-  if (found.alive && found.report === undefined) return;
+  if (found.alive && !found.report) return;
   const now = client.runtime.clock.now();
   const isKnown = now - endpoint.shared.probedAt < REFUSAL_VALID_MS;
   const since = isKnown ? endpoint.refusesWritesSince : undefined;
@@ -283,7 +283,7 @@ function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {
  */
 function reportSlowPrimary(scope: HealthScope, endpoint: HealthEndpoint): Timer | undefined {
   const { failoverMemory: { slowPrimaryWatch }, runtime: { clock } } = scope.client;
-  if (slowPrimaryWatch === undefined || endpoint.member.role !== "primary") return undefined;
+  if (!slowPrimaryWatch || endpoint.member.role !== "primary") return undefined;
   return afterAwake(clock, SILENCE_MS.failover, () => slowPrimaryWatch.begin(endpoint, scope));
 }
 

@@ -57,7 +57,7 @@ export async function requestMeasurement(
   const found = await probe(scope, endpoint, isFull ? "full" : "quick");
   // A check that ended with its request says nothing against the endpoint.
   if (scope.over) return;
-  if (found.report === undefined) {
+  if (!found.report) {
     endpoint.measurementFailedAt = scope.runtime.clock.now();
     return;
   }
@@ -82,10 +82,10 @@ export async function requestAsCaller(
 
 /** Whether the endpoint's next login is to bring its report, for which a probe would need a second connection. */
 export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
-  if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
+  if (!endpoint || endpoint.sharedProbe.since !== undefined) return false;
   const { member: { role, said: lastReport }, roleCheck } = endpoint;
   return roleCheck.isWanted === true ||
-    (lastReport === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
+    (!lastReport && (role === "unknown" || reportsAtLogin(client, endpoint)));
 }
 
 /**
@@ -100,7 +100,7 @@ export function handleHandshake(
   { toldRole, loginReport }: Connection,
   askedAt: number,
 ): void {
-  if (loginReport !== undefined && (endpoint.member.said?.at ?? -Infinity) < askedAt) {
+  if (loginReport && (endpoint.member.said?.at ?? -Infinity) < askedAt) {
     scope.keep(probe(scope, endpoint, { ...loginReport, askedAt }));
   }
   if (toldRole === undefined) return;
@@ -118,12 +118,12 @@ export function handleHandshake(
 function verifyToldRole(scope: HealthScope, endpoint: HealthEndpoint): void {
   // The first check of a lone endpoint follows on this connection (`monitor.ts`).
   const { endpoints, runtime, sharedMonitoring } = scope.client;
-  const isLone = endpoints.size === 1 && runtime.background && sharedMonitoring === undefined;
+  const isLone = endpoints.size === 1 && runtime.background && !sharedMonitoring;
   if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
     return;
   }
   // A read does not wait for the result, and the clients of a store need it even if the session ends first.
-  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring !== undefined) {
+  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring) {
     scope.detach(async (own) => void await probe(own, endpoint));
   } else scope.keep(probe(scope, endpoint));
 }

@@ -146,7 +146,7 @@ export function sweep(
   }
   for (const { id, because } of findings) {
     const standing = standings.get(id);
-    if (standing === undefined) continue;
+    if (!standing) continue;
     const { suspectAt, ejections } = standing;
     if (because === undefined) {
       if (suspectAt !== undefined) standings.set(id, { ejections, wellSince: now });

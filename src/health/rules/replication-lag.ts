@@ -74,7 +74,7 @@ function standsStill(earlier: LagFigure, later: LagFigure): boolean {
 
 /** The later of two figures, of any processes. A replica that had stopped counts so until it replays again. */
 export function laterFigure(one: LagFigure | undefined, other: LagFigure): LagFigure {
-  if (one === undefined) return other;
+  if (!one) return other;
   const [earlier, later] = other.at > one.at ? [one, other] : [other, one];
   if (earlier.stoppedForMs === undefined || !standsStill(earlier, later)) return later;
   const stoppedForMs = earlier.stoppedForMs + later.at - earlier.at;

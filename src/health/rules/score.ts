@@ -111,7 +111,7 @@ const LOSSES: readonly Loss[] = [
     says: ({ usedRatio }) => `${percent(usedRatio)} % of its connections are used`,
   },
   {
-    takes: ({ hasStopped }) => hasStopped === true ? MAJOR : 0,
+    takes: ({ hasStopped }) => hasStopped ? MAJOR : 0,
     says: () => "has stopped replicating",
   },
   {

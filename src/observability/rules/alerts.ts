@@ -152,7 +152,7 @@ export function stepAlerts(
     const value = reading[rule.of];
     const isKnown = value !== undefined && !Number.isNaN(value);
     const after = isKnown ? stepRule(before, value, now, rule) : before;
-    if (after !== undefined) next.push(after);
+    if (after) next.push(after);
     if (!isKnown || fires(before) === fires(after)) continue;
     changes.push(changeFor(rule, fires(after), value));
   }
@@ -199,7 +199,7 @@ function stepRule(
   // The defaults are twice the interval at which the rules are checked.
   const { forMs = ALERT_RULE_NUMBERS.forMs, clearForMs = ALERT_RULE_NUMBERS.clearForMs } = rule;
   const enter = (phase: RuleState["phase"]): RuleState => ({ rule: rule.name, phase, since: now });
-  if (before === undefined || before.phase === "pending") {
+  if (!before || before.phase === "pending") {
     if (!isBeyond(rule, value, rule.threshold)) return undefined;
     const pending = before ?? enter("pending");
     return now - pending.since >= forMs ? enter("firing") : pending;

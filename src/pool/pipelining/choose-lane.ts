@@ -43,11 +43,11 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   if (onlyReads && isNew(cost) && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
   if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
   if (operation.timeoutMs < MIN_TIMEOUT_MS || operation.isolate !== undefined) return "alone";
-  if (operation.batch !== undefined) {
+  if (operation.batch) {
     return operation.batch.runPipelined === undefined ? "alone" : "read";
   }
   const isPlain = classification.statements === 1 && isDml(classification.queryType) &&
-    !classification.leavesState && session === undefined && !operation.isScript &&
+    !classification.leavesState && !session && !operation.isScript &&
     !operation.hasIdempotencyKey;
   if (!isPlain) return "alone";
   if (onlyReads) return "read";
@@ -60,6 +60,6 @@ function laneOfWrite({ safety, signal, native, hedge }: LaneOperation): Lane {
   if (safety !== "write") return "alone";
   // A signal or a hedged read's other attempt cancels one statement, which is not possible among writes.
   // The signal of a native statement is for the end of its client, which stops no write of `pg` either.
-  const isCancellable = signal !== undefined && native === undefined;
+  const isCancellable = signal !== undefined && !native;
   return isCancellable || hedge !== undefined ? "alone" : "write";
 }

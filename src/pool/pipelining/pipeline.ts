@@ -127,7 +127,7 @@ export class Pipeline implements PipelineReceiver {
    * statement. One serves all answers that came together: a promise for each would be a sixth of what a call allocates.
    */
   readonly resolve = (outcome: Answer | Failure): void => {
-    if (this.#outcomes !== undefined) {
+    if (this.#outcomes) {
       this.#outcomes.push(outcome);
       return;
     }
@@ -160,7 +160,7 @@ export class Pipeline implements PipelineReceiver {
   stalled(): void {
     const { isCoalesced } = this;
     const slow = isCoalesced ? undefined : this.#members[this.#running];
-    if (slow !== undefined) recordSlowRun(slow.cost);
+    if (slow) recordSlowRun(slow.cost);
     if (this.lane === "read" && !this.#pool.isClosed) {
       for (let place = this.#running + (isCoalesced ? 0 : 1); place < this.depth; place++) {
         this.#members[place]?.stalled();
@@ -168,9 +168,7 @@ export class Pipeline implements PipelineReceiver {
     }
     // Reads need not keep a slow statement running that has no caller any more.
     // Where it is not known which one is slow, they stay unless their second copies lack connections.
-    const isUnwanted = isCoalesced
-      ? this.#hasLostCaller && this.#pool.permits.waiting > 0
-      : slow === undefined;
+    const isUnwanted = isCoalesced ? this.#hasLostCaller && this.#pool.permits.waiting > 0 : !slow;
     const canMove = isUnwanted &&
       this.lane === "read" &&
       !this.#members.some((member) => member?.hasToStay === true);
@@ -180,7 +178,7 @@ export class Pipeline implements PipelineReceiver {
   }
 
   #isAbandoned(): boolean {
-    return this.#members.every((member) => member === undefined);
+    return this.#members.every((member) => !member);
   }
 
   #deliver(outcomes: readonly (Answer | Failure)[]): void {
@@ -216,7 +214,7 @@ export class Pipeline implements PipelineReceiver {
     this.checksWithoutAnswer = 0;
     this.#running++;
     const member = this.#remove(this.#running - 1);
-    if (this.#running < this.depth && this.#members[this.#running] !== undefined) {
+    if (this.#running < this.depth && this.#members[this.#running]) {
       this.#pool.permits.pipelined--;
     }
     return member;
@@ -225,7 +223,7 @@ export class Pipeline implements PipelineReceiver {
   #remove(place: number): PipelineMember | undefined {
     const member = this.#members[place];
     this.#members[place] = undefined;
-    if (member !== undefined && place > this.#running) this.#pool.permits.pipelined--;
+    if (member && place > this.#running) this.#pool.permits.pipelined--;
     return member;
   }
 }

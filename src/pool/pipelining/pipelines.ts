@@ -99,7 +99,7 @@ export class Pipelines {
   addArrival(member: PipelineMember): boolean {
     const isRead = member.lane === "read";
     const pipeline = isRead ? this.#newestOfReads : this.#newestOfWrites;
-    if (pipeline === undefined || pipeline.hasAnswered) return false;
+    if (!pipeline || pipeline.hasAnswered) return false;
     const { permits, generation } = this.#pool;
     if (pipeline.lease.generation !== generation || queued(permits) >= this.#maxQueue) return false;
     if (permits.waiting > 0 && this.#keepsOrder()) return false;
@@ -130,7 +130,7 @@ export class Pipelines {
     const mostPassedOver = this.#keepsOrder() ? 0 : MAX_PASSED_OVER;
     for (let place = 0; place <= mostPassedOver;) {
       const waiter = waiters.at(place);
-      if (waiter === undefined) return;
+      if (!waiter) return;
       const fits = fitsInto(pipeline, waiter);
       if (fits && !this.#hasRoom(pipeline, waiter)) return;
       if (fits && this.#add(pipeline, waiter)) {

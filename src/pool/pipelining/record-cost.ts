@@ -56,7 +56,7 @@ export function recordCost(
     if (mayBeQuick(cost)) delays.recordJitter(serviceMs - delays.roundTripMs - cost.ms);
     recordLoneRun(cost, ms, isOwn);
     if (pool.permits.waiting > 0) pipelines.watch();
-    if (pipeline !== undefined) pipeline.firstAnswerMs = serviceMs;
+    if (pipeline) pipeline.firstAnswerMs = serviceMs;
   } else {
     const ownMs = Math.max(0, awakeAt - pipeline.answeredAt);
     // The time between coalesced answers says nothing about their statements.
@@ -64,7 +64,7 @@ export function recordCost(
     const travelMs = Math.min(pipeline.firstAnswerMs, pace.usual) - cost.ms;
     operation.serviceMs = ownMs + Math.max(delays.roundTripMs, travelMs);
   }
-  if (pipeline !== undefined) pipeline.answeredAt = awakeAt;
+  if (pipeline) pipeline.answeredAt = awakeAt;
 }
 
 /** Learns from a statement that failed or was given up after `ranMs`: that can only show that its text is slow. */

@@ -19,7 +19,7 @@ const NEVER = -2;
  * other stands for one server, as in libpq: the primary, or the first of its standbys that can be used.
  */
 export function amongHosts(tiers: Tiers, members: readonly Member[]): Tiers {
-  if (members.every((m) => m.endpoint.host === undefined)) return tiers;
+  if (members.every((m) => !m.endpoint.host)) return tiers;
   const at = (tier: readonly Member[], place: number): readonly Member[] =>
     tier.filter((m) => placeOf(m, tier, members) === place);
   return [
@@ -31,14 +31,14 @@ export function amongHosts(tiers: Tiers, members: readonly Member[]): Tiers {
 /** How many hosts of the member's tier come before it. */
 function placeOf(member: Member, tier: readonly Member[], members: readonly Member[]): number {
   const { host, role: declared } = member.endpoint;
-  if (host === undefined) return 0;
+  if (!host) return 0;
   const isSibling = (m: Member): boolean => m.endpoint.host?.of === host.of;
   const hosts = members.filter(isSibling);
   if (host.wanted === "standby") {
     if (member.said?.report.role === "primary") return LAST;
   } else if (member.role !== "primary") {
     // The primary may be among the hosts that have not answered yet.
-    const isEarly = hosts.some((m) => m.role === "unknown" && m.absence === undefined);
+    const isEarly = hosts.some((m) => m.role === "unknown" && !m.absence);
     if (host.wanted === "primary" || (declared === "primary" && isEarly)) return NEVER;
     if (declared === undefined && hosts.length === members.length) return 0;
     if (hosts.some((m) => m.role === "primary")) return LAST;

@@ -39,7 +39,7 @@ function hasOwnWrites(
 ): boolean {
   if (load.committedAt === undefined) return true;
   if (
-    lastPrimary === undefined || lastReport?.report.role !== "replica" || trend?.isBalanced === true
+    !lastPrimary || lastReport?.report.role !== "replica" || trend?.isBalanced === true
   ) {
     return false;
   }

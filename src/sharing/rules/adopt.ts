@@ -115,7 +115,7 @@ function awaitTurn(
  * what the process found out by itself.
  */
 function returnEvent({ circuit, adopted }: OwnView): CircuitEvent | undefined {
-  if (adopted === undefined || circuit.phase === "closed") return undefined;
+  if (!adopted || circuit.phase === "closed") return undefined;
   if (adopted.kind === "isolated") return { type: "release" };
   // If this process itself found the endpoint down, it needs a trial of its own: that others
   // reach the endpoint proves nothing about this process.

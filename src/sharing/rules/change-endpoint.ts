@@ -16,7 +16,7 @@ export function changeEndpoint(
   change: (endpoint: SharedEndpoint) => SharedEndpoint,
 ): Cluster {
   const before = cluster.endpoints.find((one) => one.id === id);
-  if (before === undefined && (cluster.endpoints.length >= MAX_ENDPOINTS || !isId(id))) {
+  if (!before && (cluster.endpoints.length >= MAX_ENDPOINTS || !isId(id))) {
     return cluster;
   }
   const after = change(
@@ -30,8 +30,8 @@ export function changeEndpoint(
       },
   );
   if (after === before) return cluster;
-  const endpoints = before === undefined
-    ? [...cluster.endpoints, after]
-    : cluster.endpoints.map((one) => one === before ? after : one);
+  const endpoints = before
+    ? cluster.endpoints.map((one) => one === before ? after : one)
+    : [...cluster.endpoints, after];
   return { ...cluster, endpoints };
 }

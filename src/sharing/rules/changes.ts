@@ -74,8 +74,8 @@ function changeOf(
   }
   if (isIsolated) return undefined;
   const isDown = isInOutage(endpoint, cluster, step);
-  if (open !== undefined) {
-    const isBack = !isDown && suspicion === undefined &&
+  if (open) {
+    const isBack = !isDown && !suspicion &&
       answeredAt > Math.min(open.at + 1, now - 1);
     return isBack ? ["back", "it answers again"] : undefined;
   }
@@ -149,6 +149,6 @@ function withChange(cluster: Cluster, change: StoredChange): Cluster {
     openChange(changesOf({ ...cluster, changes: all }, id))
   );
   const dropped = all.findLast((one) => !open.includes(one));
-  if (dropped === undefined) return cluster;
+  if (!dropped) return cluster;
   return { ...cluster, changes: all.filter((one) => one !== dropped) };
 }

@@ -81,7 +81,7 @@ function withoutExpired(endpoint: SharedEndpoint, now: number, forMs: number): S
     ? endpoint
     : { ...endpoint, accusers };
   const { ramp, ...rest } = current;
-  return ramp !== undefined && now - ramp.startedAt >= ramp.overMs ? rest : current;
+  return ramp && now - ramp.startedAt >= ramp.overMs ? rest : current;
 }
 
 /** Whether no process has reported the endpoint for too long: it was renamed, or is not used any more. */
@@ -108,7 +108,7 @@ function replacements(
  * endpoint can take reads. An endpoint of unknown role may be the primary.
  */
 function couldReplace({ role: own }: SharedEndpoint, { role: needed }: SharedEndpoint): boolean {
-  if (needed === undefined) return own?.role !== "replica";
+  if (!needed) return own?.role !== "replica";
   if (needed.role === "replica") return true;
   // A former primary of an older generation claimed the role too, and has not been heard from
   // since.

@@ -32,7 +32,7 @@ export function applyCommand(
   if (command.type === "failback") {
     const last = cluster.assignment;
     // Repeated because its first answer was lost, a failback must not become another failover.
-    if (last === undefined || last.back) return cluster;
+    if (!last || last.back) return cluster;
     return assign(cluster, { from: last.to, to: last.from, back: true }, now);
   }
   return changeEndpoint(cluster, command.endpoint, now, (endpoint) => {

@@ -34,7 +34,7 @@ export function due(cluster: Cluster, now: number, rules: ClusterRules): Due {
 }
 
 function isTrialDue({ circuit }: SharedEndpoint, now: number): boolean {
-  return circuit.phase === "open" && circuit.until <= now && trialOf(circuit, now) === undefined;
+  return circuit.phase === "open" && circuit.until <= now && !trialOf(circuit, now);
 }
 
 /** When something in the endpoint's state begins or ends by itself. */
@@ -46,7 +46,7 @@ function instantsOf(
   const { circuit, ramp, accusers } = endpoint;
   const instants: number[] = [];
   if (circuit.phase === "open") instants.push(circuit.until, circuit.trial?.until ?? 0);
-  if (ramp !== undefined) instants.push(ramp.startedAt + ramp.overMs);
+  if (ramp) instants.push(ramp.startedAt + ramp.overMs);
   // A large fleet is heard for this long before `findDown` decides.
   instants.push(Math.min(...accusers.map((one) => one.firstAt)) + rules.hearingMs);
   // Evidence still counts at this very instant.

@@ -74,7 +74,7 @@ export function findDown(
   }
   // There is one observer: a process, or monitors, however many there were one after the other.
   const accuser = accusers.find((one) => one.lastAt - one.firstAt >= AGAIN_MS);
-  if (accuser === undefined || answeredAt > accuser.firstAt) return undefined;
+  if (!accuser || answeredAt > accuser.firstAt) return undefined;
   if (!accuser.prober) {
     if (othersPresent(fleet, accusers, now, rules) === 0) {
       return "the only process found it down twice";

@@ -28,7 +28,7 @@ export function coveredMs(
   rules: ClusterRules,
 ): number | undefined {
   const known = fleet.reporters.find((one) => one.reporter === reporter);
-  if (known !== undefined) return Math.min(COVER_MS, Math.max(0, now - known.at));
+  if (known) return Math.min(COVER_MS, Math.max(0, now - known.at));
   return sinceMs <= 0
     ? undefined
     : Math.min(sinceMs, Math.max(COVER_MS, 2 * spreadMs(fleet, now, rules)));

@@ -51,7 +51,7 @@ function ingestFinding(
   const { now, context, coveredMs } = terms;
   let endpoint: SharedEndpoint = { ...before, heardAt: now };
   const { saw, trial, role, lag } = word;
-  if (trial !== undefined) {
+  if (trial) {
     endpoint = settle(endpoint, { ...trial, by: report.reporter }, now, context);
   }
   if (saw === "up") endpoint = withAnswer(endpoint, word, report, terms);

@@ -18,7 +18,7 @@ export function recheckAt({ at, stoppedForMs }: LagFigure): number {
 
 /** Whether a stop has begun, has ended or was due to be confirmed, or the next client needs the figure to find one. */
 export function isLagNews(stored: LagFigure | undefined, figure: LagFigure | undefined): boolean {
-  if (figure === undefined || figure === stored) return false;
+  if (!figure || figure === stored) return false;
   const isStopped = figure.stoppedForMs !== undefined;
   if (stored?.stoppedForMs !== undefined) return !isStopped || figure.at >= recheckAt(stored);
   return isStopped || (figure.lagMs >= STOPPED_AFTER_MS && (stored?.lagMs ?? 0) < STOPPED_AFTER_MS);

@@ -37,14 +37,14 @@ export function recordDecisions(cluster: Cluster, report: Report, terms: Terms):
   const subjects = report.endpoints.flatMap((told): Subject | [] => {
     const stored = cluster.endpoints.find(({ id }) => id === told.id);
     const proposed = told.decision && withInstant(told.decision, terms.now);
-    return stored === undefined ? [] : { stored, told, proposed };
+    return stored ? { stored, told, proposed } : [];
   });
   const accepted = acceptedDecisions(cluster, report, subjects, terms);
   const endpoints = cluster.endpoints.map((one) => {
     const subject = subjects.find(({ stored }) => stored === one);
-    if (subject === undefined) return one;
+    if (!subject) return one;
     const { decision: recorded, aloneSince: _, ...rest } = one;
-    const decision = accepted === undefined ? recorded : accepted.get(one.id);
+    const decision = accepted ? accepted.get(one.id) : recorded;
     const aloneSince = accepted ? undefined : aloneSinceOf(subject, subjects, terms.now);
     return {
       ...rest,
@@ -72,7 +72,7 @@ function acceptedDecisions(
 ): ReadonlyMap<string, SharedEndpoint["decision"]> | undefined {
   const primary = subjects.find(({ proposed }) => isForPrimary(proposed));
   const next = primary?.proposed;
-  if (proposal === undefined || primary === undefined || next === undefined) return undefined;
+  if (!proposal || !primary || !next) return undefined;
   if (subjects.some(({ stored }) => (stored.decision?.number ?? 0) > proposal.after)) {
     return undefined;
   }
@@ -123,7 +123,7 @@ function isDownForAll(
 ): boolean {
   const { circuit, heldSince, suspicion, answeredAt = -Infinity } = stored;
   if (circuit.phase !== "closed" || heldSince !== undefined) return true;
-  if (suspicion === undefined) return now - Math.max(decidedAt, answeredAt) >= roundMs;
+  if (!suspicion) return now - Math.max(decidedAt, answeredAt) >= roundMs;
   if (told.silent === true && suspicion.by !== reporter) return true;
   // Whoever still reaches it refutes the suspicion with its next report.
   return fleet.reporters.every(({ at }) => at >= suspicion.since || now - at >= roundMs);
@@ -149,7 +149,7 @@ function aloneSinceOf(
   now: number,
 ): number | undefined {
   const since = stored.aloneSince ?? now - (told.aloneForMs ?? NaN);
-  if (Number.isNaN(since) || stored.suspicion !== undefined) return undefined;
+  if (Number.isNaN(since) || stored.suspicion) return undefined;
   const isLed = subjects.some(({ stored: { role } }) =>
     role?.role === "primary" && role.at >= since
   );

@@ -55,7 +55,7 @@ const PACE_SHARE = 1 / 60;
 /** The interval of syncs in a small fleet: short while an endpoint has just failed or come back. */
 export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRules): number {
   const changes = endpoints.map(({ circuit, ramp, heldSince, suspicion, accusers }) => {
-    if (ramp !== undefined) return now;
+    if (ramp) return now;
     if (circuit.phase === "open") return circuit.since;
     return suspicion?.since ?? heldSince ?? Math.max(...accusers.map(({ firstAt }) => firstAt));
   });

@@ -51,7 +51,7 @@ export function stepSharedState(
   now: number,
   context: StepContext,
 ): Cluster {
-  if (event.type === "report" && event.report.alert !== undefined) {
+  if (event.type === "report" && event.report.alert) {
     return claimAlert(before, event.report.alert, event.report.reporter, now);
   }
   return stepByServer(
@@ -120,7 +120,7 @@ function grantCheck(
   { rules }: StepContext,
 ): Cluster {
   const before = cluster.endpoints.find((one) => one.id === id)?.suspicion;
-  if (before === undefined || before.by === by || now < checkDueAt(before, rules)) return cluster;
+  if (!before || before.by === by || now < checkDueAt(before, rules)) return cluster;
   const token = cluster.tokens + 1;
   const suspicion = { ...before, checkedAt: now, trial: { token, by } };
   return changeEndpoint({ ...cluster, tokens: token }, id, now, (one) => ({ ...one, suspicion }));
@@ -135,7 +135,7 @@ function claim(
   if (!isReporter(by)) return cluster;
   const asked = cluster.endpoints.find((one) => one.id === id);
   const hasOthers = othersPresent(cluster.fleet, [{ reporter: by }], now, rules) > 0;
-  if (asked === undefined || hasOthers && letsOthersGoFirst(asked, by, now, rules)) return cluster;
+  if (!asked || hasOthers && letsOthersGoFirst(asked, by, now, rules)) return cluster;
   const trial = { token: cluster.tokens + 1, by, until: now + rules.trialTimeoutMs };
   const after = changeEndpoint(cluster, id, now, (one) => grant(one, trial, now, rules));
   return after === cluster
@@ -157,7 +157,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
   if (before.endpoints.length !== after.endpoints.length) return true;
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];
-    return was === undefined || isLagNews(was.lag, one.lag) ||
+    return !was || isLagNews(was.lag, one.lag) ||
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||

@@ -53,7 +53,7 @@ function endpointOnClock(before: SharedEndpoint, now: number, rules: ClusterRule
   });
   const { suspicion } = after;
   // After a correction, a suspicion has to be checked again.
-  return after === before || suspicion === undefined
+  return after === before || !suspicion
     ? after
     : { ...after, suspicion: { by: suspicion.by, since: suspicion.since } };
 }

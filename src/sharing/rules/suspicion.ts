@@ -23,7 +23,7 @@ export function withSuspicion(
 ): SharedEndpoint {
   const current = withoutRefuted(endpoint);
   const { suspicion } = current;
-  if (suspicion === undefined) {
+  if (!suspicion) {
     // Dated by its first failure, a process that alone cannot reach the endpoint is refuted for good.
     return silent
       ? withoutRefuted({
@@ -42,7 +42,7 @@ export function withSuspicion(
 
 /** Drops a suspicion that an answer has refuted, or that the circuit or an operator has settled. */
 export function withoutRefuted(endpoint: SharedEndpoint): SharedEndpoint {
-  if (endpoint.suspicion === undefined) return endpoint;
+  if (!endpoint.suspicion) return endpoint;
   const { suspicion: { since }, ...rest } = endpoint;
   const { circuit, removed, answeredAt = -Infinity } = endpoint;
   const holds = circuit.phase === "closed" && !removed &&

@@ -61,15 +61,15 @@ export function takeOver(
 ): Topology {
   const { primary } = record;
   const target = primary && findMember(topology, primary.id);
-  if (primary === undefined || target === undefined) return topology;
+  if (!primary || !target) return topology;
   if (target.draining || target.endpoint.access === "readOnly") return topology;
   const { decision: own, lastPrimary } = topology;
-  if (own !== undefined && isSamePrimary(topology, own, primary)) {
+  if (own && isSamePrimary(topology, own, primary)) {
     const decision = own.id === primary.id ? { ...primary, at: Math.max(own.at, primary.at) } : own;
     return withBars({ ...topology, decision }, record);
   }
   if (meansOtherCluster(topology, record, primary)) return topology;
-  if (lastPrimary === undefined) {
+  if (!lastPrimary) {
     const barred = withBars(topology, record);
     return isWithoutSuccessor(record, primary) || contradicts(target, primary)
       ? barred
@@ -86,12 +86,10 @@ export function withOutdated(topology: Topology, { entries }: DecisionRecord): T
   const { decision } = topology;
   return withMembers(topology, (m) => {
     const { id } = m.endpoint;
-    if (decision === undefined || decision.id === id) return m;
+    if (!decision || decision.id === id) return m;
     if (m.role !== "replica" && m.role !== "unknown") return m;
     const isMarked = entries.some((one) => one.id === id && one.outdated === true);
-    return isMarked && (m.said === undefined || isInDoubt(topology, m))
-      ? { ...m, role: "outdated" }
-      : m;
+    return isMarked && (!m.said || isInDoubt(topology, m)) ? { ...m, role: "outdated" } : m;
   });
 }
 
@@ -122,7 +120,7 @@ function meansOtherCluster(
   const id = members.find(({ endpoint }) => endpoint.role === "primary")?.endpoint.id;
   if (id === undefined || id === primary.id) return false;
   const bar = bars.get(id);
-  if (bar !== undefined) return bar.isListedAsReplica === true;
+  if (bar) return bar.isListedAsReplica === true;
   // Nothing is known of an address that has just been added.
   const { role, outdated, suspectSince, phase = "closed" } = entries.find((one) => one.id === id) ??
     {};
@@ -136,7 +134,7 @@ function isWithoutSuccessor({ bars, entries }: DecisionRecord, primary: PrimaryD
 }
 
 function contradicts({ said: lastReport }: Member, primary: PrimaryDecision): boolean {
-  if (lastReport === undefined || lastReport.at <= primary.at) return false;
+  if (!lastReport || lastReport.at <= primary.at) return false;
   return lastReport.report.generation !== primary.generation ||
     isForeign(primary, lastReport.report);
 }
@@ -149,14 +147,14 @@ function outranks(
   target: Member,
 ): boolean {
   const { decision: own } = topology;
-  if (own === undefined) return false;
+  if (!own) return false;
   const isLater = primary.at > own.at;
   // Open connections may still lead to the server that had the address before.
   if (own.id === primary.id) return isLater;
   if (contradicts(target, primary) || (own.reason === "commanded" && !isLater)) return false;
   const present = findMember(topology, own.id);
   const bar = bars.get(own.id);
-  if (present !== undefined && barOf(present, bar) !== undefined) {
+  if (present && barOf(present, bar)) {
     // This client may have left the recorded primary for what has happened to it since.
     const hasLeft = !isLater && (own.reason === "alone" || own.reason === "cutover");
     return !hasLeft || topology.seenByOthers?.primaryUntil !== undefined;
@@ -168,18 +166,16 @@ function outranks(
 
 /** The recorded bar, unless the server has reported something else since. */
 function barOf({ said: lastReport }: Member, bar: Member["bar"]): Member["bar"] {
-  return bar === undefined || lastReport === undefined || lastReport.at <= bar.at
-    ? bar
-    : validBar(bar, lastReport.report);
+  return !bar || !lastReport || lastReport.at <= bar.at ? bar : validBar(bar, lastReport.report);
 }
 
 function withBars(topology: Topology, { bars, primary }: DecisionRecord): Topology {
   return withMembers(topology, (m) => {
     if (m.endpoint.id === primary?.id) return m.bar ? { ...m, bar: undefined } : m;
     const bar = barOf(m, bars.get(m.endpoint.id));
-    if (bar === undefined) return m;
+    if (!bar) return m;
     // The primary keeps its role until another server has it.
-    if (m.role === "primary" || topology.decision === undefined) return { ...m, bar };
+    if (m.role === "primary" || !topology.decision) return { ...m, bar };
     return asBarred(m, bar, topology.decision);
   });
 }
@@ -225,7 +221,7 @@ function asOtherThanPrimary(before: Member, target: Member, primary: PrimaryDeci
   const { generation, at } = primary;
   const isStale = (before.said?.at ?? Infinity) <= at;
   const member = isStale && before.claim && !before.absence ? { ...before, ...NO_REPORT } : before;
-  if (member.bar !== undefined) return asBarred(member, member.bar, primary);
+  if (member.bar) return asBarred(member, member.bar, primary);
   if (isForeign(primary, member)) return { ...member, role: "foreign" };
   if (member.role === "primary" && areRivals(member, target)) {
     return { ...member, role: member.confirmedAt === undefined ? "unknown" : "outdated" };

@@ -34,7 +34,7 @@ export function isCall(span: Span, at: number, opened: number): boolean {
   let start = at;
   while (start - 2 >= from && isMark(tokens[start - 1], ".")) start -= 2;
   const before = start > from ? tokens[start - 1] : undefined;
-  if (before === undefined) return true;
+  if (!before) return true;
   if (before.kind === "word") return mayStandBefore(before.text, span, at);
   if (isMark(before, ")")) return standBeforeValue(span, opened);
   if (isMark(before, ",")) return !isWithName(span, at);

@@ -84,7 +84,7 @@ export function effectOf(name: string, dialect: Dialect): Finding | undefined {
     return mysqlEffects().get(folded) ?? (MYSQL_ACTING.test(folded) ? ACTS : undefined);
   }
   const known = postgresEffects().get(name);
-  if (known !== undefined) return known;
+  if (known) return known;
   if (name.startsWith("pg_")) {
     return READ_ONLY_FUNCTIONS.test(name) && !name.endsWith("_reset") ? undefined : ACTS;
   }

@@ -22,9 +22,9 @@ const READ = new WeakMap<readonly string[], Listed>();
 
 /** Reads a list of names such as `place_order`, `audit.note` or `"Audit"."Note"`. */
 export function readList(names: readonly string[] | undefined): Listed {
-  if (names === undefined || names.length === 0) return NONE;
+  if (!names || names.length === 0) return NONE;
   const known = READ.get(names);
-  if (known !== undefined) return known;
+  if (known) return known;
   const listed = new Map<string, readonly (string | undefined)[]>();
   for (const name of names) {
     const parts = name.replaceAll(/["`\s]|\(.*$/g, "").toLowerCase().split(".");

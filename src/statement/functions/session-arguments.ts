@@ -50,7 +50,7 @@ export function isOwnSequence(span: Span, text: string): boolean {
   while (at < span.to && !isWord(span.tokens[at], "currval")) at++;
   while (at < span.to && span.tokens[at]?.kind !== "string") at++;
   const literal = span.tokens[at];
-  if (table === "" || literal === undefined || at >= span.to) return false;
+  if (table === "" || !literal || at >= span.to) return false;
   const named = text.slice(literal.start, literal.end).replaceAll(/['"]/g, "").split(".").at(-1);
   return named === table || named?.startsWith(`${table}_`) === true;
 }

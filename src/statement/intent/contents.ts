@@ -54,7 +54,7 @@ export function inspect(span: Span, rules: Rules): Contents {
   let verb = "";
   for (let at = from; at < to; at++) {
     const token = tokens[at];
-    if (token === undefined) break;
+    if (!token) break;
     const { kind, text } = token;
     if (kind === "word" && !(at > 0 && isMark(tokens[at - 1], "."))) {
       if (VERBS.has(text)) {
@@ -151,7 +151,7 @@ function findClause(span: Span, at: number, dialect: Dialect): Finding {
  */
 function findCall(span: Span, at: number, opened: number, rules: Rules): Finding | string {
   const token = span.tokens[at];
-  if (token === undefined) return "";
+  if (!token) return "";
   if (token.kind === "encoded") return writing("calls a function whose name is encoded");
   const name = token.text;
   const qualified = isMark(span.tokens[at - 1], ".");
@@ -161,6 +161,6 @@ function findCall(span: Span, at: number, opened: number, rules: Rules): Finding
   if (!effect && (isKnown(name, schema, rules.dialect) || !isCall(span, at, opened))) return "";
   rules.calls?.push(name);
   if (isListed(rules.reading, name, schema)) return "";
-  if (effect === undefined) return name;
+  if (!effect) return name;
   return name === "set_config" && isLocal(span, at) ? { ...effect, leavesState: false } : effect;
 }

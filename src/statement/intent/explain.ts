@@ -29,7 +29,7 @@ export function readExplain(
     };
   }
   const unexecuted = runs ? undefined : readPlanning(explained, rules, planned);
-  if (unexecuted !== undefined) return unexecuted;
+  if (unexecuted) return unexecuted;
   // An EXPLAIN cannot explain another one. Refusing it here also limits the nesting.
   const inner: StatementFinding = verb === "explain" || verb === "describe" || verb === "desc"
     ? { ...planned, intent: "unknown", because: "explains itself", leavesState: true }

@@ -38,9 +38,9 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
     }
   } else if (word === "copy") return readCopy(span, rules);
   const byVerb = readVerb(word, rules.dialect);
-  return byVerb === undefined
-    ? notUnderstood(`begins with ${word.slice(0, 40).toUpperCase()}, which is not known`)
-    : withEvaluated(withClauses(byVerb, span, rules), span, rules);
+  return byVerb
+    ? withEvaluated(withClauses(byVerb, span, rules), span, rules)
+    : notUnderstood(`begins with ${word.slice(0, 40).toUpperCase()}, which is not known`);
 }
 
 /** Classifies SELECT, VALUES, TABLE, WITH, and a parenthesis before one of them. */

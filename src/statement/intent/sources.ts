@@ -79,7 +79,7 @@ function standsAlone(sources: Sources, span: Span, at: number): boolean {
 export function closeScope(sources: Sources): Finding {
   const inner = sources.scopes.length > 1 ? sources.scopes.pop() : undefined;
   const outer = sources.scopes.at(-1);
-  if (inner === undefined || outer === undefined) return READS;
+  if (!inner || !outer) return READS;
   const readsTable = inner.readsTable || inner.earlierReadsTable;
   if (inner.defines !== undefined) sources.made.set(inner.defines, readsTable);
   outer.readsTable ||= readsTable;
@@ -95,7 +95,7 @@ export function endSources(sources: Sources): Finding {
     if (found !== READS) return found;
   }
   const [outermost] = sources.scopes;
-  return outermost === undefined ? READS : judge(outermost);
+  return outermost ? judge(outermost) : READS;
 }
 
 function judge({ unknownCall, readsTable }: Scope): Finding {
@@ -107,14 +107,14 @@ function judge({ unknownCall, readsTable }: Scope): Finding {
 /** Handles a call of an unknown function. */
 export function addUnknownCall(sources: Sources, name: string): void {
   const scope = sources.scopes.at(-1);
-  if (scope !== undefined) scope.unknownCall ||= name;
+  if (scope) scope.unknownCall ||= name;
 }
 
 /** Handles a word or a name: FROM and its sources, UNION, WITH and its names. */
 export function readSource(sources: Sources, span: Span, at: number): Finding {
   const word = wordAt(span, at);
   const scope = sources.scopes.at(-1);
-  if (scope === undefined) return READS;
+  if (!scope) return READS;
   if (word === "select") scope.selects = true;
   else if (word === "join" || word === "from" && scope.selects && isClause(span, at)) {
     scope.readsTable ||= namesTable(span, at + 1, sources.made);
@@ -150,7 +150,7 @@ export function namesTable(span: Span, start: number, made: ReadonlyMap<string, 
   let at = start;
   while (wordAt(span, at) === "only" || wordAt(span, at) === "lateral") at++;
   const first = span.tokens[at];
-  if (at >= span.to || first === undefined || !isName(first)) return false;
+  if (at >= span.to || !first || !isName(first)) return false;
   let qualified = false;
   while (isMark(span.tokens[at + 1], ".") && isName(span.tokens[at + 2])) {
     at += 2;

@@ -43,7 +43,7 @@ const MEMORY: Readonly<Record<Dialect, RegExp>> = {
 export function analyseSession(text: string, reading: Reading, dialect: Dialect): SessionAnalysis {
   const { classification: { intent, leavesState }, scanned, escaped, spans, findings } = reading;
   if (intent === "read") return {};
-  const complete = scanned.complete && escaped === undefined;
+  const complete = scanned.complete && !escaped;
   const mayUse = leavesState || intent === "session" || MEMORY[dialect].test(text);
   const uses = mayUse ? spans.map((span) => readSessionUse(span, text, dialect)) : [];
   const session = complete && uses.some((use) => use.leaves ?? use.reads) ? uses : undefined;
@@ -82,7 +82,7 @@ export function changesOf(text: string): readonly SessionChange[] {
     readChanges(span, text)
   );
   // With `standard_conforming_strings` off, the server may end a string elsewhere.
-  const isCertain = scanned.complete && scanEscaped(text, scanned) === undefined;
+  const isCertain = scanned.complete && !scanEscaped(text, scanned);
   return isCertain ? changes : [...changes, setToUnknown(undefined)];
 }
 

@@ -39,7 +39,7 @@ function borrowedBy(uses: readonly SessionUse[]): SessionLoss | undefined {
 /** Any state that would be lost, or read from another caller; `undefined`: there is none. */
 export function lossOf(uses: readonly SessionUse[], dialect: Dialect): SessionLoss | undefined {
   const borrowed = borrowedBy(uses);
-  if (borrowed !== undefined) return borrowed;
+  if (borrowed) return borrowed;
   let pending: SessionUse | undefined;
   let hasWorked = false;
   for (const use of uses) {

@@ -214,12 +214,12 @@ function useOf(span: Span, found: Found): SessionUse {
   }
   const variables = dialect === "mysql" ? readMysqlVariables(span) : undefined;
   const reads = found.reads ?? variables?.reads;
-  if (reads !== undefined && !found.makes && !isOwnSequence(span, text)) return reads;
-  if (variables?.answers !== undefined) {
+  if (reads && !found.makes && !isOwnSequence(span, text)) return reads;
+  if (variables?.answers) {
     return { ...variables.answers, works: mayWrite(span, dialect) };
   }
   const sets = found.others ? undefined : found.sets ?? variables?.sets;
-  return sets === undefined ? WORKS : { ...sets, works: sets.works || found.makes };
+  return sets ? { ...sets, works: sets.works || found.makes } : WORKS;
 }
 
 /** Records a table, a write or a call. Among the arguments of a lock it only computes the lock's key. */
@@ -319,7 +319,7 @@ function withNames(span: Span): ReadonlyMap<string, boolean> {
     const next = span.tokens[at + 1];
     const isPart = isMark(next, "(") || isWord(next, "materialized") || isWord(next, "not");
     const name = span.tokens[at - 1];
-    if (isWord(span.tokens[at], "as") && isPart && name !== undefined) made.set(name.text, false);
+    if (isWord(span.tokens[at], "as") && isPart && name) made.set(name.text, false);
   }
   return made;
 }

@@ -57,7 +57,7 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   const isSameTimeline = older.generation === newer.generation;
   if (!hasEvidence(newer)) return isSameTimeline && older.role === "primary" ? older : newer;
   const chosen = chosenByOperator(rivals);
-  if (chosen !== undefined) return chosen;
+  if (chosen) return chosen;
   if (isSameTimeline && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;
@@ -195,7 +195,7 @@ function hasOutlivedFork({ older, newer }: Rivals): boolean {
  * and not if it was given before the fork or before the chosen server's start.
  */
 function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefined {
-  if (assignment === undefined) return undefined;
+  if (!assignment) return undefined;
   const [from, to] = older.endpoint.id === assignment.to ? [newer, older] : [older, newer];
   const isValid = [newer, to].every((member) => {
     const ageMs = (reportOf(member).reportedAt ?? NaN) - earliestFork(member);

@@ -99,11 +99,11 @@ export function awaitedReports(
 ): readonly string[] {
   const claimants = rivals.map(({ member }) => member).filter((
     { role, said: lastReport, absence },
-  ) => role !== "primary" && lastReport?.report.role === "primary" && absence === undefined);
+  ) => role !== "primary" && lastReport?.report.role === "primary" && !absence);
   const { said: lastReport, absence, endpoint } = primary.member;
   const isNeeded = claimants.length > 0
-    ? lastReport === undefined || absence !== undefined
-    : lastReport === undefined && absence === undefined && missingTimeline(rivals) > 1;
+    ? !lastReport || absence !== undefined
+    : !lastReport && !absence && missingTimeline(rivals) > 1;
   return isNeeded ? [endpoint.id] : claimants.flatMap((m) => undecidedBy(topology, m.endpoint.id));
 }
 
@@ -124,7 +124,7 @@ export function doubtedUntil({ doubtedSince = -Infinity }: RoleCheck): number {
 export function isUnheard(
   { member: { said: lastReport, absence }, roleCheck }: Contender,
 ): boolean {
-  return lastReport === undefined || absence !== undefined || lastReport.at < roleCheck.checkedAt;
+  return !lastReport || absence !== undefined || lastReport.at < roleCheck.checkedAt;
 }
 
 /**

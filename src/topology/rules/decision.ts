@@ -73,7 +73,7 @@ export function withDecision(topology: Topology, now: number): Topology {
   const decision = { ...next, reason, at: now, former: formerHistory(last, next) };
   return withMembers({ ...topology, decision }, (m) => {
     if (m === primary) return m.bar ? { ...m, bar: undefined } : m;
-    if (m.endpoint.id !== last?.id || m.role !== "outdated" || m.absence === undefined) return m;
+    if (m.endpoint.id !== last?.id || m.role !== "outdated" || !m.absence) return m;
     return barred(m, reason === "alone" ? "abandoned" : "replaced", now);
   });
 }
@@ -83,7 +83,7 @@ function reasonFor(topology: Topology, primary: Member, next: History): PrimaryR
   const isAssigned = assignment?.to === primary.endpoint.id;
   if (isAssigned && assignment.at > (last?.at ?? -Infinity)) return "commanded";
   const former = findMember(topology, last?.id ?? "");
-  if (last === undefined || former === undefined) return "found";
+  if (!last || !former) return "found";
   if (former !== primary && !former.absence && isInReadOnlyMode(reportOf(former))) {
     return "cutover";
   }

@@ -25,7 +25,7 @@ export function isFurtherAddress(topology: Topology, member: Member, report: Rol
   const primaryAtOtherAddress = writers.find((m) =>
     m.role === "primary" && areRivals(m, member) && isSameServer(reportOf(m), report)
   );
-  if (primaryAtOtherAddress !== undefined) return !isBetterAddress(member, primaryAtOtherAddress);
+  if (primaryAtOtherAddress) return !isBetterAddress(member, primaryAtOtherAddress);
   if (!isBalanced || declared === "primary") return false;
   // While a writer's address moves to a new primary, it may lead to a replica and back. It then
   // looks like a load balancer, but must still get the writes.
@@ -40,7 +40,7 @@ function readsForPrimary(
   { generation = 0 }: RoleReport,
 ): boolean {
   if (writers.length === 0) return true;
-  if (topology.generations === true && generation > topology.epoch) return false;
+  if (topology.generations && generation > topology.epoch) return false;
   return writers.some(({ endpoint }) => endpoint.access === "writeOnly") &&
     !writers.some(({ endpoint, role }) => endpoint.access === "readWrite" && role === "primary");
 }

@@ -104,7 +104,7 @@ export function historyChange(
 ): HistoryEventRecord | undefined {
   const known = recentLosers(before, now).map(({ endpoint }) => endpoint.id);
   const losers = recentLosers(after, now).filter(({ endpoint, absence }) =>
-    absence === undefined && !known.includes(endpoint.id)
+    !absence && !known.includes(endpoint.id)
   );
   const writtenTo = losers.find((m) => (m.load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(reportOf(m)));
   const from = writtenTo?.endpoint.id;
@@ -112,9 +112,9 @@ export function historyChange(
   // No loss is reported for a server that merely answered before the true primary did: this process
   // sent it no write.
   const wasEarly = after.firstRoundUntil === Infinity ||
-    (writtenTo === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
+    (!writtenTo && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
   const change = wasEarly ? undefined : changeOfPrimary(before, after);
-  if (change !== undefined || from === undefined || endpoint === undefined) return change;
+  if (change || from === undefined || endpoint === undefined) return change;
   const because =
     `Endpoint "${endpoint}" is the primary; "${from}" claims to be it too, and took ` +
     `writes of this process before that was known. ${LOSS_WARNING}${SAVE_ADVICE}`;
@@ -140,7 +140,7 @@ function recentLosers(topology: Topology, now: number): readonly Member[] {
 function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord | undefined {
   const former = before.lastPrimary;
   const next = after.lastPrimary;
-  if (former === undefined || next === undefined) return undefined;
+  if (!former || !next) return undefined;
   const [old, present] = [former.report, next.report];
   const event = { type: "history", endpoint: next.id, from: former.id } as const;
   const opening = `Endpoint "${next.id}" is the primary`;
@@ -158,7 +158,7 @@ function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord 
   const untilAt = former.id === next.id ? before.vacantSince ?? -Infinity : Infinity;
   const member = findMember(former.id === next.id ? before : after, former.id);
   const lost = lossOf(former, member, untilAt, present);
-  if (!isOlder && lost === undefined) return undefined;
+  if (!isOlder && !lost) return undefined;
   const kept = formatPosition({ ...present, position: keptPosition(old, present) ?? 0 });
   const because =
     `${opening} from ${kept}; "${former.id}" ${describeLastSeen(old, present, member)}. ` +
@@ -232,7 +232,7 @@ function isPromotion(old: RoleReport, next: RoleReport): boolean {
 /** The last WAL position that a session read from this report's server; 0: none. */
 function lastSessionPosition({ server }: RoleReport, member: Member | undefined): number {
   const reached = member?.load.reached;
-  return reached !== undefined && reached.server === server ? reached.position : 0;
+  return reached && reached.server === server ? reached.position : 0;
 }
 
 /** A WAL position as PostgreSQL writes it, with its timeline. */

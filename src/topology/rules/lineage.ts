@@ -73,8 +73,8 @@ export function asReplica(
   const { epoch, generations } = topology;
   const updated = withReplicaReport(member, report, now);
   const mayPresume = report.timeline === undefined && report.receivedPosition !== undefined &&
-    (member.said === undefined || isPresumed(member, epoch));
-  if (generations !== true) {
+    (!member.said || isPresumed(member, epoch));
+  if (!generations) {
     const presumption = mayPresume ? { epoch: undefined, since: now } : undefined;
     return { ...updated, role: "replica", presumption };
   }
@@ -166,7 +166,7 @@ function judgePresumed(
   const earlier = member.presumption?.epoch === epoch ? member.presumption : undefined;
   const since = earlier?.since ?? now;
   const primary = livingPrimary(topology);
-  if (topology.lastPrimary === undefined) return { epoch: undefined, since };
+  if (!topology.lastPrimary) return { epoch: undefined, since };
   if (primary?.said?.report.position === undefined) return { epoch, since };
   if (needsProof(topology, primary)) return "refuted";
   if (isCutOff(member, report, primary)) {
@@ -251,7 +251,7 @@ export function isInDoubt(topology: Topology, member: Member): boolean {
 /** The primary of the current timeline, unless it did not answer its last probe. */
 export function livingPrimary({ members, epoch }: Topology): Member | undefined {
   return members.find(({ role, generation, absence }) =>
-    role === "primary" && generation === epoch && absence === undefined
+    role === "primary" && generation === epoch && !absence
   );
 }
 
@@ -270,7 +270,7 @@ export function comparedWith(topology: Topology, member: Member): readonly Membe
 /** The reachable servers of this cluster that report a primary's WAL position. */
 function sourcesOf({ members }: Topology): readonly Member[] {
   return members.filter((one) =>
-    reportOf(one).position !== undefined && one.absence === undefined && one.role !== "foreign"
+    reportOf(one).position !== undefined && !one.absence && one.role !== "foreign"
   );
 }
 
@@ -296,7 +296,7 @@ function followsByPosition(
     role === "primary" && generation === topology.epoch
   );
   // Evidence from before this server became the primary is about the former primary.
-  if (primary === undefined || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
+  if (!primary || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
     return false;
   }
   const follows = keepsPace(member, report, primary, now);
@@ -319,7 +319,7 @@ function keepsPace(
 ): boolean | undefined {
   const [before, position] = [last?.report.receivedPosition, source?.report.position];
   if (before === undefined || position === undefined) return false;
-  if (last === undefined || source === undefined || source.at < last.at) return undefined;
+  if (!last || !source || source.at < last.at) return undefined;
   if (before > position) return false;
   if (receivedPosition >= position) return true;
   return now - source.at < IN_TRANSIT_MS ? undefined : false;

@@ -36,7 +36,7 @@ export function writersOf({ members }: Topology): readonly Member[] {
  */
 export function runningPrimaries({ members }: Topology): readonly Member[] {
   const all = members.filter(({ role, claim, absence, draining, endpoint }) =>
-    (role === "primary" || role === "outdated") && claim !== undefined && absence === undefined &&
+    (role === "primary" || role === "outdated") && claim !== undefined && !absence &&
     !draining && endpoint.access === "readWrite"
   );
   const primary = all.find(({ role }) => role === "primary");
@@ -55,7 +55,7 @@ export function hasLost({ bar }: Member): boolean {
 
 /** The bar, unless the report shows that the server has been rebuilt, or promoted again. */
 export function validBar(bar: Member["bar"], report: RoleReport): Member["bar"] {
-  if (bar === undefined || (bar.system ?? report.system) !== report.system) return undefined;
+  if (!bar || (bar.system ?? report.system) !== report.system) return undefined;
   const { generation = Infinity, forkedAt = bar.forkedAt } = report;
   const isSame = generation <= bar.generation && forkedAt === (bar.forkedAt ?? forkedAt);
   return isSame || bar.reason === "foreign" ? bar : undefined;

@@ -90,7 +90,7 @@ function isAccepted(contest: Contest, isOlderReached: boolean): boolean {
   const { newer, older } = contest;
   if (newer.generation === older?.generation) return false;
   if (!hasEvidence(newer)) return true;
-  if (older?.claim !== undefined && older.absence === undefined) {
+  if (older?.claim && !older.absence) {
     return choosePrimary({ ...contest, older }) === newer;
   }
   const lead = followersLead(contest);
@@ -119,10 +119,10 @@ function isClaimant(
 ): boolean {
   if (role === "foreign" || appointed === true || draining) return false;
   // A primary that was given up is not taken back for what it reported before it died.
-  if (role === "outdated" && absence !== undefined) return false;
-  if (lastReport?.report.role !== "primary" || claim === undefined) return false;
-  if (generations !== true || claim.generation > epoch) return true;
-  return claim.generation === epoch && leader === undefined && role !== "primary";
+  if (role === "outdated" && absence) return false;
+  if (lastReport?.report.role !== "primary" || !claim) return false;
+  if (!generations || claim.generation > epoch) return true;
+  return claim.generation === epoch && !leader && role !== "primary";
 }
 
 /** The endpoint that was believed to be the primary before `claimant` reported that it is. */
@@ -137,7 +137,7 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
     ) ??
     // Before there is a primary, an older claim is the rival.
     others.find((m) =>
-      topology.generations !== true && m.role !== "foreign" && m.absence === undefined &&
+      !topology.generations && m.role !== "foreign" && !m.absence &&
       isOlderClaim(topology, m, claimant)
     );
 }
@@ -148,7 +148,7 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
  */
 export function undecidedBy(topology: Topology, id: string): readonly string[] {
   const member = findMember(topology, id);
-  if (member === undefined) return [];
+  if (!member) return [];
   const leader = presentPrimary(topology, member);
   const contest = contestOf(topology, member, leader);
   const isRival = member.role === "outdated" && runningPrimaries(topology).includes(member);
@@ -179,7 +179,7 @@ export function makePrimary(
       (m.role === "replica" && generations === true && isBehind(m, epoch));
     return isOutdated ? { ...m, role: "outdated" } : m;
   });
-  const startsEpoch = next !== topology && generations !== true &&
+  const startsEpoch = next !== topology && !generations &&
     hasPrimaryChanged(topology, next.members, id);
   return startsEpoch ? { ...next, epoch: epoch + 1 } : next;
 }

@@ -71,23 +71,21 @@ export function contestOf(topology: Topology, newer: Member, older?: Member): Co
  */
 export function unanswered(contest: Contest): readonly Member[] {
   const { newer, older, replicas, firstRoundUntil = -Infinity } = contest;
-  if (newer.claim === undefined || !hasEvidence(newer)) return [];
+  if (!newer.claim || !hasEvidence(newer)) return [];
   // All reports of the first round of probes count as simultaneous (`../first-round.ts`).
   const since = newer.claim.since <= firstRoundUntil ? -Infinity : newer.claim.since;
   const changedAt = Math.max(since, older?.absence?.since ?? since);
   const missedAt = older?.absence?.at ?? since;
   // If no other primary has reported and a standby streams from the claimant, a replica that is not
   // allowed to report its timeline cannot change the result.
-  const isFollowed = older?.said === undefined && (reportOf(newer).followers ?? 0) > 0;
+  const isFollowed = !older?.said && (reportOf(newer).followers ?? 0) > 0;
   const voters = replicas.filter(({ said: lastReport }) =>
     !isFollowed || lastReport?.report.timeline !== undefined
   );
   // Two servers' transactions can only be compared at about the same time.
   const comparedAt = Math.max(since, (newer.said?.at ?? 0) - RECENT_MS);
   return [
-    ...(older !== undefined && (isOutOfDate(older, comparedAt) || since - missedAt > RECENT_MS)
-      ? [older]
-      : []),
+    ...(older && (isOutOfDate(older, comparedAt) || since - missedAt > RECENT_MS) ? [older] : []),
     ...voters.filter((one) => isOutOfDate(one, changedAt) && mayFollowOlder(one, newer, older)),
   ];
 }
@@ -95,7 +93,7 @@ export function unanswered(contest: Contest): readonly Member[] {
 /** How many transactions the newer server is known to lack; 0: none, or it is not known. */
 export function missingTransactions({ newer, older, replicas }: Contest): number {
   const others = replicas.filter((one) => isOnOlderTimeline(one, newer, older));
-  return missingComparedWith(newer, older === undefined ? others : [older, ...others]);
+  return missingComparedWith(newer, older ? [older, ...others] : others);
 }
 
 /** Whether the server reports its standbys or its transactions, by which a claim is judged. */
@@ -105,14 +103,14 @@ export function hasEvidence({ said: lastReport }: Member): boolean {
 }
 
 function isOutOfDate({ absence, said: lastReport }: Member, at: number): boolean {
-  return absence === undefined && lastReport !== undefined && lastReport.at < at;
+  return !absence && lastReport !== undefined && lastReport.at < at;
 }
 
 /** How many more replicas follow the newer server than the older one; negative if fewer do. */
 export function followersLead({ newer, older, replicas }: Contest): number {
   const isSameTimeline = newer.generation === older?.generation;
   // If both servers have the same timeline, a replica's report does not show which one it follows.
-  const present = isSameTimeline ? [] : replicas.filter(({ absence }) => absence === undefined);
+  const present = isSameTimeline ? [] : replicas.filter(({ absence }) => !absence);
   // If the newer server has no standbys, the replicas on its timeline may follow a third server
   // that has the same timeline and has not reported yet.
   const followingNewer = reportOf(newer).followers === 0
@@ -125,7 +123,7 @@ export function followersLead({ newer, older, replicas }: Contest): number {
       reportOf(one).timeline !== undefined && mayFollowOlder(one, newer, older)
     ).length;
   if (followingNewer + followingOlder > 0) return followingNewer - followingOlder;
-  const others = older?.absence === undefined ? older?.said?.report.followers ?? 0 : 0;
+  const others = older?.absence ? 0 : older?.said?.report.followers ?? 0;
   // A server's own count includes WAL archivers, base backups and standbys that the client does not
   // list, so it is capped at the number of listed replicas that receive WAL.
   const listed = replicas.filter((m) => !m.absence && reportOf(m).receiving === true).length;
@@ -140,7 +138,7 @@ export function followersLead({ newer, older, replicas }: Contest): number {
 export function lacksAny(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
   const { since = 0, hadMore, replicatedAt } = newer.claim ?? {};
-  const wasGone = older?.said === undefined ||
+  const wasGone = !older?.said ||
     (older.absence !== undefined && older.said.at <= since);
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
   // Whether a replica has a transaction that the newer server lacked when it was promoted, apart
@@ -152,7 +150,7 @@ export function lacksAny(contest: Contest): boolean {
       : isOnOlderTimeline(replica, newer, older) && missingComparedWith(newer, [replica]) > 0;
   };
   if (hadMore || replicas.some(hasMore)) return true;
-  if (older?.said === undefined) return false;
+  if (!older?.said) return false;
   if (!wasGone && (older.load.wroteAt ?? 0) > since) return true;
   return endsBeforeOlder(newer, older, wasGone);
 }

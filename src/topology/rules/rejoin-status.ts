@@ -52,7 +52,7 @@ export function nextRejoinStatus(
   now: number,
 ): RejoinStatus | undefined {
   if (!isBarred(context.member.role)) {
-    if (before === undefined || before.state === "takenBack") return before;
+    if (!before || before.state === "takenBack") return before;
     return { state: "takenBack", because: "Its role is right again", since: now };
   }
   const status = statusOf(before, context, now);
@@ -129,7 +129,7 @@ function hasDiverged({ topology, member, report }: ReportContext, now: number): 
   if (receivedPosition === undefined) return true;
   const primary = livingPrimary(topology)?.said?.report;
   const reached = Math.max(receivedPosition, replayedPosition);
-  if (primary === undefined || reached <= (primary.forkedAt ?? -1)) return false;
+  if (!primary || reached <= (primary.forkedAt ?? -1)) return false;
   return timeline !== undefined ||
     (reached !== primary.position && now - (member.stillSince ?? Infinity) >= DIVERGED_AFTER_MS);
 }
@@ -143,7 +143,7 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
   if (topology.vacantSince !== undefined) return [];
   const leader = primaryOf(topology);
   return topology.members.filter(({ role, said: lastReport, absence, claim, generation }) => {
-    if (role !== "outdated" || absence !== undefined || lastReport?.report.role !== "primary") {
+    if (role !== "outdated" || absence || lastReport?.report.role !== "primary") {
       return false;
     }
     if (generation === undefined || lastReport.report.refusesWrites === true) return false;
@@ -159,11 +159,11 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
  */
 export function stillPrimary(topology: Topology, member: Member): string {
   const { epoch, generations, disputed } = topology;
-  if (disputed !== undefined) return explainDispute(disputed);
+  if (disputed) return explainDispute(disputed);
   const { generation } = member;
   const leader = primaryOf(topology);
-  const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
-  const lead = generations === true ? (generation ?? epoch) - epoch : 0;
+  const other = leader ? `"${leader.endpoint.id}"` : "the primary";
+  const lead = generations ? (generation ?? epoch) - epoch : 0;
   if (lead > 0) return explainUnproven(topology, member, other);
   const claim = lead < 0
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
@@ -172,9 +172,7 @@ export function stillPrimary(topology: Topology, member: Member): string {
     return `${claim}. No other primary answers: if that lasts, it gets the calls, unless ` +
       'recovery.onHistoryChange is "refuse"';
   }
-  const more = leader === undefined
-    ? 0
-    : missingTransactions({ newer: leader, older: member, replicas: [] });
+  const more = leader ? missingTransactions({ newer: leader, older: member, replicas: [] }) : 0;
   const saved = more > 0
     ? `It had ${transactions(more)} that ${other} lacks: save what is needed of them. `
     : "";
@@ -203,10 +201,10 @@ function explainUnproven(topology: Topology, member: Member, other: string): str
   const missing = missingTransactions(contestOf(topology, member, leader));
   const lacks = missing > 0 ? ` and lacks ${transactions(missing)} of ${other}` : "";
   // One host of an endpoint cannot be removed.
-  const orRemove = leader?.endpoint.host === undefined ? ", or remove its endpoint" : "";
-  const ofLeader = leader?.absence === undefined
-    ? `, and so does ${other}, of ${topology.epoch}`
-    : `; ${other}, of ${topology.epoch}, does not answer`;
+  const orRemove = leader?.endpoint.host ? "" : ", or remove its endpoint";
+  const ofLeader = leader?.absence
+    ? `; ${other}, of ${topology.epoch}, does not answer`
+    : `, and so does ${other}, of ${topology.epoch}`;
   return `It reports itself as the primary, of timeline ${member.generation}${ofLeader}. ` +
     `It counts as a copy${lacks}: nothing is sent there. If it is a restored backup, or was promoted to ` +
     "inspect its data, let no other client write to it, and make it from a new base backup before it is a replica again. If it " +

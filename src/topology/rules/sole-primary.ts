@@ -61,19 +61,19 @@ export function followSolePrimary(
   const writers = writersOf(topology);
   const claimants = writers.filter(isUnusedPrimary);
   if (claimants.length === 0) return topology;
-  const leader = writers.find(({ role, absence }) => role === "primary" && absence === undefined);
-  if (leader !== undefined) {
+  const leader = writers.find(({ role, absence }) => role === "primary" && !absence);
+  if (leader) {
     const next = claimants.find((m) =>
       m.role === "foreign" && !isInReadOnlyMode(reportOf(m)) &&
       (isFormerClusterBack(topology, m, leader, now) ||
         (mayCutOver(policy) && replacesFenced(topology, m, leader, now)))
     );
-    return next === undefined ? topology : adoptHistory(topology, next);
+    return next ? adoptHistory(topology, next) : topology;
   }
   const [best] = claimants.filter((m) => mayTakeWrites(topology, m)).toSorted((one, other) =>
     rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
   );
-  if (best === undefined || isReachedByOthers(topology, now)) return topology;
+  if (!best || isReachedByOthers(topology, now)) return topology;
   const isDue = hasWaited(topology, best, requiredWaitMs(topology, best, policy));
   return isDue && !isPrimaryStreaming(topology, best, now)
     ? adoptHistory(topology, best)
@@ -82,7 +82,7 @@ export function followSolePrimary(
 
 /** Whether the endpoint last answered as a primary, but has another role in the topology. */
 function isUnusedPrimary({ role, said: lastReport, absence, confirmedAt }: Member): boolean {
-  if (role === "primary" || absence !== undefined || lastReport?.report.role !== "primary") {
+  if (role === "primary" || absence || lastReport?.report.role !== "primary") {
     return false;
   }
   // Without generations `topology.ts` follows a repeated claim by itself.
@@ -134,7 +134,7 @@ function requiredWaitMs(topology: Topology, member: Member, policy: PrimaryPolic
   // ends a refusal.
   if (policy.onHistoryChange === "refuse" && (lastPrimary || !decision)) return Infinity;
   // No primary was ever known, so the cluster's system identifier comes from replicas alone.
-  if (decision === undefined && member.role === "foreign") return 0;
+  if (!decision && member.role === "foreign") return 0;
   const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
   return policy.failover === "automatic" && !isAlone
     ? AUTOMATIC_MS
@@ -156,9 +156,7 @@ function waitForPlatformMs(topology: Topology, member: Member): number {
   if (rank !== SAME_SYSTEM || !mayHaveBeenPromoted(topology, member)) {
     return hasBetterReplica ? PROMOTION_MS : BRIEF_MS;
   }
-  const isAnyUnheard = topology.members.some((m) =>
-    m.said === undefined && m.absence === undefined
-  );
+  const isAnyUnheard = topology.members.some((m) => !m.said && !m.absence);
   return hasBetterReplica || isAnyUnheard ? BRIEF_MS / 2 : 0;
 }
 
@@ -200,7 +198,7 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
   const candidateReport = reportOf(member);
   if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, candidateReport)) return false;
   const isSameCluster = rank !== OTHER_SYSTEM;
-  if (decision === undefined && !isSameCluster) return false;
+  if (!decision && !isSameCluster) return false;
   const receivers = replicasOf(topology).filter((m) => reportOf(m).receiving === true);
   return receivers.some((replica) => {
     const { timeline } = reportOf(replica);
@@ -226,7 +224,7 @@ function isFormerClusterBack(
   now: number,
 ): boolean {
   const { decision, members } = topology;
-  if (member.said?.at !== now || leader.said === undefined) return false;
+  if (member.said?.at !== now || !leader.said) return false;
   if (decision?.id !== leader.endpoint.id || decision.former?.system !== member.system) {
     return false;
   }
@@ -253,6 +251,6 @@ function replacesFenced(topology: Topology, member: Member, leader: Member, now:
 /** The replicas of the present database that answer. */
 function replicasOf({ members }: Topology): readonly Member[] {
   return members.filter(({ role, said: lastReport, absence }) =>
-    role !== "foreign" && absence === undefined && lastReport?.report.role === "replica"
+    role !== "foreign" && !absence && lastReport?.report.role === "replica"
   );
 }

@@ -115,7 +115,7 @@ export function mayTakeWrites({ members, decision }: Topology, member: Member): 
 
 /** Why a server that runs as a primary gets no writes, if its database is the reason. */
 export function whyPassedOver(topology: Topology, member: Member): string | undefined {
-  if (reportOf(member).role !== "primary" || member.absence !== undefined) return undefined;
+  if (reportOf(member).role !== "primary" || member.absence) return undefined;
   if (isForeign(topology, member)) return "it belongs to another cluster";
   if (member.role === "primary" || mayTakeWrites(topology, member)) return undefined;
   return "another endpoint is listed first or as the primary, and nothing shows that both are of the same cluster";
@@ -130,7 +130,7 @@ export function mayHaveMoved({ members }: Topology, { role, trend }: Member): re
   if (role !== "primary" && role !== "foreign") return [];
   const wanted = role === "primary" ? "foreign" : "primary";
   return members.filter((m) =>
-    m.role === wanted && m.absence === undefined &&
+    m.role === wanted && !m.absence &&
     (m.said?.at ?? Infinity) < (trend?.steadySince ?? 0)
   ).map(({ endpoint }) => endpoint.id);
 }
@@ -140,9 +140,9 @@ export function mayHaveMoved({ members }: Topology, { role, trend }: Member): re
  * answer are replicas with that identifier.
  */
 export function withReplicasOnly(topology: Topology): Topology {
-  const answering = topology.members.filter(({ absence }) => absence === undefined);
+  const answering = topology.members.filter(({ absence }) => !absence);
   const system = answering[0]?.system;
-  const isMoved = topology.lastPrimary === undefined && system !== undefined &&
+  const isMoved = !topology.lastPrimary && system !== undefined &&
     answering.every((m) =>
       m.role === "foreign" && m.system === system && m.said?.report.role === "replica" && !m.bar
     );

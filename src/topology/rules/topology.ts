@@ -128,7 +128,7 @@ export function stepTopology(
   policy: PrimaryPolicy = PLATFORM_DECIDES,
 ): Topology {
   const lone = event.type === "reported" ? withLonePrimary(topology, event, now) : undefined;
-  if (lone !== undefined) return withDecision(withLastPrimary(lone, now), now);
+  if (lone) return withDecision(withLastPrimary(lone, now), now);
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
   const settle = (next: Topology): Topology =>
@@ -195,7 +195,7 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
 
 function applyReport(topology: Topology, id: string, report: RoleReport, now: number): Topology {
   const before = findMember(topology, id);
-  if (before === undefined) return topology;
+  if (!before) return topology;
   const reported = withReport(before, report, now);
   const member: Member = { ...before, trend: reported.trend, bar: reported.bar };
   if (isForeign(topology, member)) {
@@ -256,7 +256,7 @@ function applyClaim(topology: Topology, member: Member, updated: Member): Topolo
   const repeatsClaim = member.role !== "outdated" && member.claim?.generation === generation;
   if (
     generation === undefined ||
-    (isCurrent(topology, generation) && (repeatsClaim || rival !== undefined))
+    (isCurrent(topology, generation) && (repeatsClaim || rival))
   ) {
     const isBarred = rival !== undefined && keepsPrimary(rival, member, generation) &&
       !isSameServer(reportOf(rival), report);
@@ -302,7 +302,7 @@ function keepsPrimary(rival: Member, newcomer: Member, generation: number | unde
 
 function applyAssignment(topology: Topology, from: string, to: string, now: number): Topology {
   const target = findMember(topology, to);
-  if (target === undefined || target.draining || target.endpoint.access === "readOnly") {
+  if (!target || target.draining || target.endpoint.access === "readOnly") {
     return topology;
   }
   if (target.role === "foreign") return topology;
@@ -324,7 +324,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
  */
 function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topology {
   const member = findMember(topology, id);
-  if (member === undefined || member.confirmedAt !== undefined) return topology;
+  if (!member || member.confirmedAt !== undefined) return topology;
   if (role !== "primary") return replaceMember(topology, { ...member, role });
   const rivals = topology.members.filter((m) => m.role === "primary" && areRivals(m, member));
   if (rivals.some((rival) => rival.confirmedAt !== undefined)) return topology;
@@ -342,7 +342,7 @@ function applyHandshake(
 ): Member {
   if (member.role === "foreign") return member;
   // A handshake reports no timeline, and the endpoint may be on one that was abandoned.
-  if (member.role === "outdated" && generations === true) return member;
+  if (member.role === "outdated" && generations) return member;
   // A handshake has no generation, so it can only confirm the present primary.
   if (role === "primary" && member.role !== "primary") return member;
   if (role === member.role && member.confirmedAt !== undefined) return member;
@@ -356,12 +356,12 @@ function markAbsent(
 ): Member {
   const { absence } = member;
   // If the endpoint has answered a call since the last failed probe, its absence starts anew.
-  const since = absence === undefined || answeredAt > absence.at ? now : absence.since;
+  const since = !absence || answeredAt > absence.at ? now : absence.since;
   return { ...member, absence: { since, at: now, position } };
 }
 
 function add(topology: Topology, member: Member): Topology {
-  if (findMember(topology, member.endpoint.id) !== undefined) return topology;
+  if (findMember(topology, member.endpoint.id)) return topology;
   const taken = member.role === "primary" &&
     topology.members.some((m) => m.role === "primary" && areRivals(m, member));
   const added: Member = taken ? { ...member, role: "unknown" } : member;
@@ -369,7 +369,7 @@ function add(topology: Topology, member: Member): Topology {
 }
 
 function remove(topology: Topology, id: string): Topology {
-  if (findMember(topology, id) === undefined) return topology;
+  if (!findMember(topology, id)) return topology;
   const members = topology.members.filter((m) => m.endpoint.id !== id);
   return withoutDatabase({ ...topology, members });
 }

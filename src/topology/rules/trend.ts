@@ -17,7 +17,7 @@ export function nextTrend(member: Member, report: RoleReport, now: number): Tren
   const { role, generation, transactions = 0, receiving } = report;
   const last = lastReport?.report;
   const { steadySince = now, replicated = 0, grewAfter } = trend ?? {};
-  const isSteady = absence === undefined && last?.role === role && last.generation === generation;
+  const isSteady = !absence && last?.role === role && last.generation === generation;
   const isIdleReplica = last?.role === "replica" && receiving !== true;
   return {
     readOnlySince: readOnlySince(member, report, now),
@@ -57,7 +57,7 @@ function serversAtAddress(
     (hasReturned && (role === "replica" || last?.role === "replica"));
   return {
     servers: [...new Set([server ?? [], servers].flat())].slice(0, MAX_SERVERS),
-    restartedAt: last !== undefined && last.server !== server ? now : trend?.restartedAt,
+    restartedAt: last && last.server !== server ? now : trend?.restartedAt,
     isBalanced,
     reachesPrimary: role === "primary" || (isBalanced && trend?.reachesPrimary === true),
   };

@@ -73,7 +73,7 @@ export function callerOf(
   running: readonly Scope[],
 ): Caller {
   const handle = nearestRunning(given);
-  if (resumed !== undefined) {
+  if (resumed) {
     const scope = nearestRunning(resumed.scope);
     if (isInside(scope, handle)) return { handle, scope, isGuess: resumed.isGuess };
   }
@@ -86,7 +86,7 @@ export function callerOf(
  */
 function nearestRunning(scope: Scope): Scope {
   let found = scope;
-  while (found.state !== "running" && found.maker !== undefined) found = found.maker.scope;
+  while (found.state !== "running" && found.maker) found = found.maker.scope;
   return found;
 }
 

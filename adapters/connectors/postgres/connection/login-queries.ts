@@ -69,7 +69,7 @@ export function writeLoginQueries(
       refusals.splitsPipelines ||= own.followsClose || failure?.code === NO_PORTAL;
       for (const [index, query] of extras.entries()) {
         const answer = rest[index]?.answer ?? failure;
-        if (answer !== undefined) query.answered(answer, performance.now() - sentAt);
+        if (answer) query.answered(answer, performance.now() - sentAt);
       }
       if (loginQuery && extras[rest.length] === loginQuery && mayBeRefusal(failure)) {
         refusals.note(loginQuery.text, failure);

@@ -165,7 +165,7 @@ export class Pipeline {
     socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
     socket.on("end", closed).on("close", closed);
     socket.on("data", this.#read.bind(this));
-    if (socket instanceof WorkerSocket) socket.isIdle = () => this.last === undefined;
+    if (socket instanceof WorkerSocket) socket.isIdle = () => !this.last;
   }
 
   /** The number of the transaction that the next request runs in, or begins. */
@@ -176,7 +176,7 @@ export class Pipeline {
   /** Adds a request whose messages are in `writes`. */
   add(request: Request): void {
     this.#transactions = this.transaction;
-    if (this.last === undefined) this.#answerNext(request);
+    if (!this.last) this.#answerNext(request);
     else this.last.follower = request;
     this.last = request;
   }
@@ -188,7 +188,7 @@ export class Pipeline {
 
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
   pause(sink: Pick<Sink<never>, "drained">): void {
-    if (this.#request === undefined) return;
+    if (!this.#request) return;
     // Needed even if already paused: part of an earlier `resume()` runs a tick later, and restarts reading.
     setReading(this.parts.socket, false);
     if (this.#isPaused) return;
@@ -212,9 +212,9 @@ export class Pipeline {
     const failure = reason ?? connectionFailure("CONNECTION_DESTROYED", this.#phase);
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
-    if (!isRunning || key === undefined) return this.end(failure);
+    if (!isRunning || !key) return this.end(failure);
     let synced = this.#request;
-    while (synced?.sharesSync === true) synced = synced.follower;
+    while (synced?.sharesSync) synced = synced.follower;
     if (synced !== this.last) {
       // More requests are queued, so close the socket at once. The backend keeps running them until it fails to write a
       // response, and then exits.
@@ -229,7 +229,7 @@ export class Pipeline {
 
   /** Closes an idle connection gracefully, and destroys a busy one. Never rejects. */
   close(): Promise<void> {
-    if (this.state !== "open" || this.#request !== undefined) {
+    if (this.state !== "open" || this.#request) {
       return Promise.resolve(this.destroy());
     }
     this.state = "closing";
@@ -247,7 +247,7 @@ export class Pipeline {
     this.state = "ended";
     this.endedBy = failure;
     this.#answerNext(undefined);
-    if (this.#abandoned === undefined) this.parts.socket.destroy();
+    if (!this.#abandoned) this.parts.socket.destroy();
     request?.lost(failure);
     for (let follower = request?.follower; follower !== undefined; follower = follower.follower) {
       const unknown = connectionFailure(
@@ -258,7 +258,7 @@ export class Pipeline {
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
     const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
-    this.parts.listener.ended(request === undefined && state === "open", isByClient);
+    this.parts.listener.ended(!request && state === "open", isByClient);
   }
 
   get #copy(): CopyHandler | undefined {
@@ -269,8 +269,8 @@ export class Pipeline {
   get #phase(): FailurePhase {
     const { socket } = this.parts;
     if (socket instanceof WorkerSocket && socket.isHoldingBack) return "connecting";
-    if (this.state === "startup" || this.#request === undefined) return "connecting";
-    return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
+    if (this.state === "startup" || !this.#request) return "connecting";
+    return this.#isAnswering || this.#step?.hasAnswered ? "answering" : "sent";
   }
 
   #read(chunk: Buffer, size?: number): void {
@@ -289,17 +289,17 @@ export class Pipeline {
   #handle(bytes: Buffer, at: number, end: number): void {
     const type = bytes[at] ?? 0;
     // The most frequent message first.
-    if (type === MESSAGE.DATA_ROW && this.#step !== undefined && this.authenticate === undefined) {
+    if (type === MESSAGE.DATA_ROW && this.#step && !this.authenticate) {
       return this.#row(this.#step, bytes, at, end);
     }
     const copy = type === MESSAGE.COPY_DATA || type === MESSAGE.COPY_DONE ? this.#copy : undefined;
-    if (copy !== undefined) return copy.message(this, bytes, at, end);
+    if (copy) return copy.message(this, bytes, at, end);
     if (this.state === "ended") {
       return type === this.#lastMessage ? this.#abandoned?.() : undefined;
     }
     if (type === MESSAGE.ERROR_RESPONSE) return this.#handleError(readFields(bytes, at + 5, end));
     if (type === MESSAGE.NOTICE_RESPONSE) return this.#handleNotice(readFields(bytes, at + 5, end));
-    if (this.authenticate !== undefined) {
+    if (this.authenticate) {
       if (type !== MESSAGE.AUTHENTICATION) throw malformed();
       if (!this.authenticate(bytes.subarray(at + 5, end))) return;
       this.authenticate = undefined;
@@ -320,7 +320,7 @@ export class Pipeline {
         return;
       default:
         // An unsolicited response would be mistaken for that of the next statement.
-        if (this.#step === undefined) throw malformed();
+        if (!this.#step) throw malformed();
         return this.#answer(this.#step, bytes, at, end);
     }
   }
@@ -342,7 +342,7 @@ export class Pipeline {
       case MESSAGE.PARSE_COMPLETE:
         return;
       case MESSAGE.CLOSE_COMPLETE:
-        step.followsClose ||= !step.isBound && step.result === undefined;
+        step.followsClose ||= !step.isBound && !step.result;
         return;
       case MESSAGE.PARAMETER_DESCRIPTION:
         if (step.plan?.statement) step.types = readParameterDescription(bytes, at, end);
@@ -358,7 +358,7 @@ export class Pipeline {
         return;
       case MESSAGE.COPY_IN_RESPONSE:
       case MESSAGE.COPY_OUT_RESPONSE:
-        if (this.#copy !== undefined) return this.#copy.message(this, bytes, at, end);
+        if (this.#copy) return this.#copy.message(this, bytes, at, end);
         return this.end(copyRefused(bytes[at] === MESSAGE.COPY_IN_RESPONSE ? "from" : "to"));
       case MESSAGE.COPY_BOTH_RESPONSE:
         return this.end(copyRefused("to"));
@@ -368,7 +368,7 @@ export class Pipeline {
   }
 
   #row(step: Step, bytes: Buffer, at: number, end: number): void {
-    if (this.#error !== undefined) return;
+    if (this.#error) return;
     if (step.commandsAhead > 0) {
       // The row's only value starts after the header, the column count and the value's length.
       if (step.asksFloatDigits) {
@@ -400,12 +400,12 @@ export class Pipeline {
     }
     const request = this.#request;
     this.#isAnswering = true;
-    if (request?.sharesSync === true) {
+    if (request?.sharesSync) {
       if (tag === "BEGIN") return;
       if (tag === "COMMIT") return this.#ready("idle");
     }
-    if (this.#error !== undefined || request === undefined) return;
-    if (step.result !== undefined && !step.isSimple) throw malformed();
+    if (this.#error || !request) return;
+    if (step.result && !step.isSimple) throw malformed();
     step.complete(tag, this.#warning);
     this.#warning = undefined;
     if (request.next + 1 < request.end) this.#setStep(request.steps[++request.next]);
@@ -413,14 +413,14 @@ export class Pipeline {
   }
 
   #synced(state: TransactionState): void {
-    const isRepeated = this.#followsError && this.#error === undefined;
+    const isRepeated = this.#followsError && !this.#error;
     this.#followsError = this.#error !== undefined;
     if (isRepeated) return;
     let request = this.#request;
     const skips = request?.sharesSync === true;
-    if (skips && this.#error === undefined) throw malformed();
+    if (skips && !this.#error) throw malformed();
     this.#ready(state);
-    while (request?.sharesSync === true) {
+    while (request?.sharesSync) {
       request = this.#request;
       this.#answerNext(request?.follower);
       request?.skipped?.();
@@ -433,11 +433,11 @@ export class Pipeline {
     const request = this.#request;
     const error = this.#error;
     const result = this.#step?.result;
-    if (request === undefined || (error === undefined && this.#step?.isComplete === false)) {
+    if (!request || (!error && this.#step?.isComplete === false)) {
       throw malformed();
     }
     // An implicit commit follows the last CommandComplete, so its warning is not in the result yet.
-    if (result !== undefined) result.warning ??= this.#warning;
+    if (result) result.warning ??= this.#warning;
     this.transactionState = state;
     this.inTransaction = state !== "idle";
     this.#isLimited &&= this.inTransaction;
@@ -453,7 +453,7 @@ export class Pipeline {
     this.#isAnswering = false;
     this.#error = this.#warning = undefined;
     this.#setStep(request?.steps[request.next]);
-    if (request !== undefined) return;
+    if (request) return;
     this.last = undefined;
     this.writes.settle();
   }
@@ -484,7 +484,7 @@ export class Pipeline {
       ? hyperdriveFailure(serverFailure(fields, this.#phase), hasServer)
       : undefined;
     const endsSession = !isAnswer || isFatal(fields) || failure?.connection === "broken";
-    if (endsSession || this.#step === undefined || this.#request?.defersSync) {
+    if (endsSession || !this.#step || this.#request?.defersSync) {
       return this.end(failure ?? serverFailure(fields, this.#phase));
     }
     this.#isAnswering = true;

@@ -98,7 +98,7 @@ export class SessionStatus implements OutputSettings {
 
   /** Records a ParameterStatus message. */
   set(name = "", value = ""): void {
-    if (this.key === undefined && this.#welcome.length < MAX_WELCOME_LENGTH) {
+    if (!this.key && this.#welcome.length < MAX_WELCOME_LENGTH) {
       this.#welcome += `${name.slice(0, MAX_WELCOME_LENGTH)} `;
       if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
     }

@@ -102,7 +102,7 @@ export class Step implements RowSource {
     this.text = text;
     this.options = options;
     this.format = options.limit?.values ?? options.values;
-    this.hasRawStrings = options.raw === true && this.format === undefined;
+    this.hasRawStrings = options.raw === true && !this.format;
     this.params = this.format?.prepare?.(text, params) ?? params;
     this.rowMode = options.rowMode;
     this.source = this;
@@ -116,14 +116,14 @@ export class Step implements RowSource {
 
   /** Whether the response is all there. A Describe and a Close have no result. */
   get isComplete(): boolean {
-    if (this.result !== undefined) return true;
+    if (this.result) return true;
     return this.plan?.mode === "describe" || this.plan?.mode === "explained"
       ? this.types !== undefined
       : this.options.transfer?.kind === "close" && this.followsClose;
   }
 
   get results(): readonly CommandResult[] {
-    return this.result === undefined ? [] : [...this.earlier ?? [], this.result];
+    return this.result ? [...this.earlier ?? [], this.result] : [];
   }
 
   get answers(): readonly Answer[] {
@@ -133,7 +133,7 @@ export class Step implements RowSource {
   /** The result of the last command, with the last warning of any command. */
   get answer(): Answer {
     const { result = { rows: [], fields: [], tag: "", warning: undefined }, earlier } = this;
-    if (earlier === undefined) return answerOf(result);
+    if (!earlier) return answerOf(result);
     return answerOf({ ...result, warning: this.results.findLast((one) => one.warning)?.warning });
   }
 
@@ -165,7 +165,7 @@ export class Step implements RowSource {
     }
     const { raw, mayDecode, safety, limit } = this.options;
     // An `UnreadValue` is in the text format, and a `ValueFormat` reads texts.
-    if (limit !== undefined || this.format !== undefined) return undefined;
+    if (limit || this.format) return undefined;
     // Binary floats need `extra_float_digits`, which is queried before the statement and must not change during it.
     // Excluding writes also excludes user-defined functions on a primary, where calling one counts as a write.
     this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&
@@ -189,29 +189,29 @@ export class Step implements RowSource {
   /** Handles a DataRow. Throws if decoding fails. */
   addRow(bytes: Buffer, at: number, end: number): void {
     const { decoder } = this.source;
-    if (decoder === undefined) throw malformed();
-    if (this.#rows === undefined) {
+    if (!decoder) throw malformed();
+    if (!this.#rows) {
       const { raw, limit } = this.options;
       this.#isDeferred = !raw && decoder.unknownTypes.length > 0;
       this.#filter = limit?.open(decoder.fields);
       // The limit is for a script's last result, the only one that is returned.
       if (limit && this.#previousRows) this.#previousRows.length = 0;
     }
-    const isUnread = this.#isDeferred && this.#filter === undefined;
+    const isUnread = this.#isDeferred && !this.#filter;
     let row = isUnread ? undefined : this.#read(decoder, bytes, at, end);
     // A refused result is not decoded again, where its first rows alone might pass.
     if (row === TOO_MANY_ROWS || row === TOO_MANY_BYTES) this.#isDeferred = false;
     if (this.#isDeferred && (isUnread || row !== undefined)) {
       row = { message: Buffer.from(bytes.subarray(at, end)) };
     }
-    if (row === undefined && this.#filter !== undefined) return;
-    if (this.#rows === undefined) this.#rows = [row as Row];
+    if (row === undefined && this.#filter) return;
+    if (!this.#rows) this.#rows = [row as Row];
     else this.#rows.push(row as Row);
     this.options.receiver?.receive(this, this.#rows, decoder.fields, end - at);
   }
 
   #read(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {
-    if (this.#filter !== undefined) return this.#readFiltered(decoder, bytes, at, end);
+    if (this.#filter) return this.#readFiltered(decoder, bytes, at, end);
     const { raw, mayDecode } = this.options;
     if (!raw) return decoder.decode(bytes, at, end, this);
     const formats = this.formats ?? (mayDecode && decoder.rawFormats(mayDecode));
@@ -233,7 +233,7 @@ export class Step implements RowSource {
   /** Decodes deferred rows with the types that are now known. Throws if decoding fails. */
   decodeDeferred(result: CommandResult): void {
     const { deferred: decoder, rows } = result;
-    if (decoder === undefined) return;
+    if (!decoder) return;
     decoder.resolveTypes();
     this.#filter = this.options.limit?.open(decoder.fields);
     const messages = rows.map(({ message }) => message as Buffer);
@@ -260,9 +260,9 @@ export class Step implements RowSource {
     if (this.options.limit && this.#rows) {
       this.earlier &&= this.earlier.filter((one) => one.warning).slice(-1);
     }
-    if (this.result !== undefined) (this.earlier ??= []).push(this.result);
+    if (this.result) (this.earlier ??= []).push(this.result);
     this.result = { rows: this.#rows ?? [], fields: decoder?.fields ?? [], tag, warning, deferred };
-    if (decoder !== undefined && decoder.floats > 0 && this.source !== this) {
+    if (decoder && decoder.floats > 0 && this.source !== this) {
       this.source.hasManyFloats = decoder.floats * this.result.rows.length >= MIN_BINARY_FLOATS;
     }
     this.#previousRows = this.#rows ?? this.#previousRows;

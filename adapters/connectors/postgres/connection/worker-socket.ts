@@ -98,7 +98,7 @@ export class WorkerSocket {
 
   /** Calls `done` when the bytes are sent or dropped. Until then they must not change. */
   write(bytes: Uint8Array, done?: () => void): void {
-    if (this.#watch !== undefined) {
+    if (this.#watch) {
       // A critical section may have kept the watch from reporting the end of the session.
       this.isHoldingBack = this.#writes.length === 0 && performance.now() > this.#watch.since;
       void this.#read();

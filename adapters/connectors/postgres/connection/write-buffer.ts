@@ -42,7 +42,7 @@ export class WriteBuffer extends MessageWriter {
     const isAlone = busy === 1 && !moreFollow;
     if (isAlone || isWorkerd || isFake(setImmediate)) return this.flush();
     const previous = due.at(-1);
-    if (previous !== undefined && previous.size >= WORTH_A_WRITE) previous.flush();
+    if (previous && previous.size >= WORTH_A_WRITE) previous.flush();
     if (due.push(this) === 1) setImmediate(flushDue);
   }
 

@@ -87,7 +87,7 @@ class LoginHistory {
       const isDirect = before !== "untried";
       try {
         const connection = await open({ began: () => hasBegun = true, isDirect });
-        if (connection.backend !== undefined) this.#state = hasBegun ? "works" : "direct";
+        if (connection.backend) this.#state = hasBegun ? "works" : "direct";
         else if (isDirect) this.#state = "unknown";
         return connection;
       } catch (error) {
@@ -101,7 +101,7 @@ class LoginHistory {
       }
     }
     const connection = await open();
-    if (connection.backend === undefined) this.#state = "unknown";
+    if (!connection.backend) this.#state = "unknown";
     else if (this.#state === "unknown") {
       this.#state = hasFailed && before === "untried" ? "fails" : "direct";
     }

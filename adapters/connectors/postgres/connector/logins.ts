@@ -60,7 +60,7 @@ export class Logins {
   async attempt<T>({ user, password }: Account, logIn: () => Promise<T>): Promise<T> {
     const loginKey = `${user}\0${password}`;
     const before = this.#refused?.loginKey === loginKey ? this.#refused : undefined;
-    if (before !== undefined) {
+    if (before) {
       const seconds = Math.ceil((before.retryAt - performance.now()) / 1000);
       if (seconds > 0) {
         const message =
@@ -78,7 +78,7 @@ export class Logins {
       const { code, message } = socketFailure(error);
       if (code === WRONG_PASSWORD && this.#refused?.loginKey !== loginKey) {
         this.#refused = { loginKey, message, times: 1, retryAt: retryAt(1) };
-      } else if (code !== WRONG_PASSWORD && before !== undefined) {
+      } else if (code !== WRONG_PASSWORD && before) {
         // The login failed for another reason, so lift the backoff, which would hide that error.
         before.retryAt = 0;
       }

@@ -213,7 +213,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const check = this.takeCheck();
     const { readOnly, prepare, protocol } = options;
     // A simple query cannot share a request with the check of the replica's WAL position.
-    if (check !== undefined && !prepare && params.length === 0) {
+    if (check && !prepare && params.length === 0) {
       const run = (own: string, how: port.RunOptions): Promise<Answer<R>> =>
         this.run<R>(own, [], how);
       return this.runChecked(check, { text, params, options, run });
@@ -235,7 +235,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
     const options = { ...given, ...SCRIPT };
     const check = this.takeCheck();
-    if (check !== undefined) {
+    if (check) {
       return this.runChecked(check, {
         text,
         params: [],
@@ -270,7 +270,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
         const answers = steps.slice(0, completed).map((step) => step.answer);
         resolve({ answers, failure: failure ?? problem });
       };
-      if (steps[0] === undefined) settle(undefined, 0);
+      if (!steps[0]) settle(undefined, 0);
       else if (isReadOnly) readOnlyRun(this.#sender, steps[0], settle, check).send();
       else checkedRun(this.#sender, steps, settle, check).send();
     });
@@ -289,8 +289,8 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if ((last?.steps.length ?? 1) > 1) return false;
     // A simple query cannot share a Sync, because it always gets its own ReadyForQuery.
     const canShare = !step.isSimple && last?.steps[0]?.isSimple === false;
-    if (status.isPooled && last !== undefined && !canShare) return false;
-    if (this.#planAmongOthers(step) === undefined) return false;
+    if (status.isPooled && last && !canShare) return false;
+    if (!this.#planAmongOthers(step)) return false;
     const run = new Run(this.#sender, [step], receiver);
     const coalesces = receiver.coalesces === true;
     // Like binary results, coalescing needs real PostgreSQL and ISO dates. Decoding other styles depends on `DateStyle`
@@ -339,16 +339,16 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const { state, last, endedBy } = this.#pipeline;
     // `startup` is allowed for the statements that `ConnectOptions.sendEarly` pipelines with the login.
     if (state !== "open" && state !== "startup") throw alreadyEndedFailure(endedBy);
-    if (state === "open" && last !== undefined) throw busy();
+    if (state === "open" && last) throw busy();
     const problem = textProblem(text) ?? parameterProblem(step.params);
-    if (problem !== undefined) throw problem;
+    if (problem) throw problem;
     return step;
   }
 
   #pipelineReadOnly(step: Step, receiver: port.PipelineReceiver): boolean {
     if (this.isPooled || this.#planAmongOthers(step)?.mode !== "prepared") return false;
     readOnlyRun(this.#sender, step, (failure) => {
-      if (failure === undefined) return receiver.resolve(step.answer);
+      if (!failure) return receiver.resolve(step.answer);
       // The driver closed the connection to stop another oversized result, which is not a failure of the endpoint.
       const isForOther = failure.code === "CONNECTION_DESTROYED" && !failure.passOn;
       receiver.reject(isForOther ? notRun("broken") : failure);
@@ -363,7 +363,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   #planAmongOthers(step: Step): Plan | undefined {
     const { last, writes } = this.#pipeline;
     const isTaken = this.usable && this.pipelines && !this.inTransaction &&
-      (last === undefined || writes.size > 0);
+      (!last || writes.size > 0);
     return isTaken ? this.#sender.planAmongOthers(step) : undefined;
   }
 }

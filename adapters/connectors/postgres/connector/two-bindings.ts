@@ -124,7 +124,7 @@ class TwoBindingConnection implements Connection {
     if (this.#isClosed) throw connectFailure("CONNECTION_ENDED");
     const before = this.#connection;
     if (this.#isOpening) throw busy();
-    if (before !== undefined && (this.#binding === binding || before.inTransaction === true)) {
+    if (before && (this.#binding === binding || before.inTransaction === true)) {
       return before;
     }
     this.#isOpening = true;
@@ -136,7 +136,7 @@ class TwoBindingConnection implements Connection {
       ...(waitUntil === undefined ? undefined : { waitUntil }),
     };
     try {
-      if (before !== undefined) {
+      if (before) {
         before.onLost = undefined;
         await before.close();
       }

@@ -40,7 +40,7 @@ export class ConnectDeadline {
 
   /** Calls the listener on expiry, or at once if already expired. Returns a function that removes the listener. */
   onExpiry(listener: (failure: Failure) => void): () => void {
-    if (this.#failure !== undefined) {
+    if (this.#failure) {
       listener(this.#failure);
       return () => {};
     }

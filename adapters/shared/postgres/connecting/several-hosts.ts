@@ -72,7 +72,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: HostRequirement): C
     for (const [i, host] of order.entries()) {
       // With a fallback at hand, skip a host that timed out. A host that refused the connection is cheap to retry.
       const isSilent = isAvoided(host) && failures.get(host)?.isSilent === true;
-      if (fallback !== undefined && isSilent) continue;
+      if (fallback && isSilent) continue;
       const startedAt = performance.now();
       // Divide the remaining time, so that an unresponsive host cannot use all of it.
       const leftMs = (options.timeoutMs - (performance.now() - begun)) / (order.length - i);
@@ -85,7 +85,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: HostRequirement): C
           void fallback?.close();
           return connection;
         }
-        if (fit === "fair" && fallback === undefined) fallback = connection;
+        if (fit === "fair" && !fallback) fallback = connection;
         else void connection.close();
       } catch (error) {
         failure = socketFailure(error);
@@ -95,7 +95,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: HostRequirement): C
         failures.set(host, { at, isSilent: at - startedAt >= leftMs });
       }
     }
-    if (fallback === undefined) throw failure;
+    if (!fallback) throw failure;
     return fallback;
   };
 }

@@ -37,7 +37,7 @@ export function answerOf({ rows, fields, tag, warning }: Reply): Answer {
   const answer: { -readonly [K in keyof Answer]: Answer[K] } = { rows, fields, rowsAffected };
   if (id !== undefined) answer.lastInsertId = id;
   if (command !== "") answer.command = command;
-  if (warning !== undefined) answer.warning = warning;
+  if (warning) answer.warning = warning;
   return answer;
 }
 

@@ -81,7 +81,7 @@ export class Authentication {
     const type = body.readUInt32BE(0);
     const data = body.subarray(4);
     const { user, password } = this.#account;
-    if (this.#scram !== undefined) {
+    if (this.#scram) {
       return this.#continueScram(this.#scram, type, data.toString(), out);
     }
     if (this.#channel?.isVerified !== undefined && (type === CLEAR_TEXT || type === MD5)) {
@@ -111,8 +111,8 @@ export class Authentication {
 
   #beginScram(offered: readonly string[], out: MessageWriter): void {
     const binding = offered.includes("SCRAM-SHA-256-PLUS") ? this.#channel?.binding : undefined;
-    if (binding === undefined && this.#channel?.isVerified === false) throw unbound();
-    const mechanism = binding === undefined ? "SCRAM-SHA-256" : "SCRAM-SHA-256-PLUS";
+    if (!binding && this.#channel?.isVerified === false) throw unbound();
+    const mechanism = binding ? "SCRAM-SHA-256-PLUS" : "SCRAM-SHA-256";
     if (!offered.includes(mechanism)) throw unsupported("another SASL mechanism");
     this.#scram = new Scram(this.#crypto, binding);
     out.saslInitialResponse(mechanism, this.#scram.clientFirst());

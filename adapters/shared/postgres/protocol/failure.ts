@@ -62,7 +62,7 @@ export const tlsMessages: WeakMap<Failure, string | undefined> = new WeakMap();
 
 /** The failure of a statement that was never sent, because its connection had already ended. */
 export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
-  if (endedBy === undefined) return connectFailure("CONNECTION_ENDED");
+  if (!endedBy) return connectFailure("CONNECTION_ENDED");
   const failure = changed(endedBy, { phase: "connecting", connection: "broken" });
   tlsMessages.set(failure, tlsMessages.get(endedBy));
   return failure;

@@ -66,7 +66,7 @@ export class Scram {
   constructor(crypto: ScramCrypto, binding?: Uint8Array) {
     this.#crypto = crypto;
     this.#nonce = base64(crypto.randomBytes(18));
-    this.#header = binding === undefined ? "n,," : "p=tls-server-end-point,,";
+    this.#header = binding ? "p=tls-server-end-point,," : "n,,";
     this.#binding = String.fromCharCode(...binding ?? []);
   }
 

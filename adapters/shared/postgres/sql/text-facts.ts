@@ -78,7 +78,7 @@ const known = /* @__PURE__ */ new TextCache<TextFacts>(MAX_CACHED_TEXT);
 
 export function factsOf(text: string): TextFacts {
   let facts = known.get(text);
-  if (facts === undefined) {
+  if (!facts) {
     facts = new TextFacts(text);
     known.set(text, facts);
   }

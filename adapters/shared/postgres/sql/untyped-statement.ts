@@ -21,7 +21,7 @@ export function untypedStatement(
   const json = params.some(Array.isArray) ? jsonParameters(text) : undefined;
   // Where the statement shows that it wants no `bytea`, a typed array is its numbers: `'[' || $1 || ']'`, `$1::cube`.
   const isNumbers = (value: unknown, i: number): boolean =>
-    ArrayBuffer.isView(value) && bytesIn(value) === undefined &&
+    ArrayBuffer.isView(value) && !bytesIn(value) &&
     new RegExp(`\\$${i + 1}\\s*(?:::\\s*(?:text|varchar|point|cube)\\b|\\|\\|\\s*')`, "i").test(
       text,
     );

@@ -76,7 +76,7 @@ export function domainEncoder(
     }
     const bytes = bytesIn(value);
     // PostGIS reads WKB as hex digits without a prefix.
-    if (isSpatial && bytes !== undefined) return hexOf(bytes).slice(2);
+    if (isSpatial && bytes) return hexOf(bytes).slice(2);
     if (isJson(base)) return documentText(value, isElement) ?? encodeBase(value);
     const isForBase = base === BYTEA
       ? Array.isArray(value) || ArrayBuffer.isView(value)
@@ -93,7 +93,7 @@ export function domainEncoder(
  */
 function documentText(value: unknown, isElement: boolean): string | null | undefined {
   if (Array.isArray(value)) return undefined;
-  if (ArrayBuffer.isView(value) && bytesIn(value) === undefined) return undefined;
+  if (ArrayBuffer.isView(value) && !bytesIn(value)) return undefined;
   if (typeof value === "string" && !isElement && JSON_SCALAR.test(value)) return undefined;
   const text = knownText(value);
   try {

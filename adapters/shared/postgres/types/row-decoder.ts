@@ -188,7 +188,7 @@ export class RowDecoder {
       this.#compile(formats);
     }
     const row = formats.build?.(values) ?? assign(this.#names, values);
-    return finish === undefined ? row : finish(row);
+    return finish ? finish(row) : row;
   }
 
   #compile(formats: ResultFormats): void {
@@ -323,7 +323,7 @@ export class RowDecoders {
   read(bytes: Buffer, at: number, end: number): RowDecoder {
     const message = latin1(bytes, at + 5, end);
     const known = this.#byMessage.get(message);
-    if (known !== undefined) return known;
+    if (known) return known;
     const decoder = new RowDecoder(readRowDescription(bytes, at, end), this.#decoding);
     // Not cached, because the OID of a user-defined type may later belong to another type.
     if (decoder.fields.some(({ type }) => isUserDefinedType(type))) return decoder;

@@ -45,7 +45,7 @@ export class UserDefinedTypes {
   /** The facts of a type, or of the base type under all its domains. */
   resolve(type: number): TypeFacts {
     const found = this.#known.get(type);
-    if (found !== undefined) return found.base === type ? found : this.resolve(found.base);
+    if (found) return found.base === type ? found : this.resolve(found.base);
     const element = ELEMENT_TYPES.get(type);
     const delimiter = delimiterOf(element ?? 0);
     return { base: type, element, delimiter, isText: STRING_TYPES.includes(type) };

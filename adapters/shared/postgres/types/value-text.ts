@@ -40,7 +40,7 @@ export function knownText(value: unknown): string | null {
 const knownObjectText = /* @__PURE__ */ withToPostgres((value) => {
   if (Array.isArray(value)) return writeArray(value, knownText);
   const bytes = bytesIn(value);
-  return bytes === undefined ? valueText(value) : textOfBytes(bytes);
+  return bytes ? textOfBytes(bytes) : valueText(value);
 });
 
 /** Returns the string to which a value was coerced. Throws a `TypeError` if that says nothing of the value. */
@@ -95,7 +95,7 @@ const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 function objectText(value: object): string {
   if (isDate(value)) return writeInstant(value);
   const bytes = bytesIn(value);
-  return bytes === undefined ? ownText(value) ?? jsonOf(value) : hexOf(bytes);
+  return bytes ? hexOf(bytes) : ownText(value) ?? jsonOf(value);
 }
 
 /**

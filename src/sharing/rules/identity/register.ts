@@ -31,7 +31,7 @@ export function unusedId(id: string, taken: readonly string[]): string {
 
 /** The last change of the primary of each database. */
 export function assignmentsOf({ assignment, otherAssignments = [] }: Cluster): readonly Assigned[] {
-  return assignment === undefined ? otherAssignments : [assignment, ...otherAssignments];
+  return assignment ? [assignment, ...otherAssignments] : otherAssignments;
 }
 
 /** The keys that the state says something about. */
@@ -80,7 +80,7 @@ export function register(cluster: Cluster, rows: readonly StoredServer[], now: n
     if (row) joined.set(database, row.database);
   }
   const others = (servers.length + rows.length > MAX_SERVERS ? serversInUse(cluster) : servers)
-    .filter(({ key }) => rowOf(key) === undefined)
+    .filter(({ key }) => !rowOf(key))
     .map((one) => ({ ...one, database: joined.get(one.database) ?? one.database }));
   const list = digest(rows.map(({ id, key, database }) => [id, key, database]).join());
   const isRoutine = lists.includes(list) && rows.length + others.length === servers.length &&

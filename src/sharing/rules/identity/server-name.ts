@@ -38,7 +38,7 @@ export function serverNames(
   const addresses = new Map<string, ServerAddress | undefined>();
   for (const { endpoint: { id, host }, connector: { serverAddress } } of members) {
     addresses.set(declaredId(id), serverAddress);
-    if (host !== undefined) {
+    if (host) {
       addresses.set(id, serverAddress && { ...serverAddress, hosts: [host.name] });
     }
   }

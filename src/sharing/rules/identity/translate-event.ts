@@ -37,7 +37,7 @@ export function stepByServer<E extends ClusterEvent>(
 export function stateFor(cluster: Cluster, event: ClusterEvent): Cluster {
   const { servers } = cluster;
   const databases = senderOf(cluster, event)?.databases ?? [];
-  if (servers === undefined || databases.length === 0) return cluster;
+  if (!servers || databases.length === 0) return cluster;
   // A command may name an endpoint that the sender is about to add.
   const unnamed = databases.includes(0) ? [] : partOf(cluster, [0]).endpoints
     .filter(({ circuit, removed }) => circuit.phase === "isolated" || removed);
@@ -88,7 +88,7 @@ function senderOf(cluster: Cluster, event: ClusterEvent): Subject | undefined {
 
 function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
   const sender = senderOf(cluster, event);
-  if (sender !== undefined) return [sender];
+  if (sender) return [sender];
   const { servers = [] } = cluster;
   const shown = shownIds(cluster);
   const all = [...new Set(servers.map(({ database }) => database))].map((database) => {

@@ -30,7 +30,7 @@ function renamed(snapshot: Snapshot, idOf: (id: string) => string): Snapshot {
 
 /** The snapshot of this state as it leaves the store. */
 export function withShownIds(cluster: Cluster, snapshot: Snapshot): Snapshot {
-  if (cluster.servers === undefined) return snapshot;
+  if (!cluster.servers) return snapshot;
   const idOf = shownIds(cluster);
   const servers = cluster.servers.map(({ key, ...row }) => ({ ...row, id: idOf(key) }));
   return { ...renamed(snapshot, idOf), servers };
@@ -39,7 +39,7 @@ export function withShownIds(cluster: Cluster, snapshot: Snapshot): Snapshot {
 /** What the snapshot says about a client's servers, under the client's ids. It may have been made for another client. */
 export function withOwnIds(snapshot: Snapshot, names: readonly ServerName[] | undefined): Snapshot {
   const { servers, assignment, ...rest } = snapshot;
-  if (servers === undefined || names === undefined) return snapshot;
+  if (!servers || !names) return snapshot;
   const databases = databasesOf(names, servers);
   const matches = matchServers(
     names,

@@ -63,9 +63,9 @@ export function planStep(
   const statement = isDescribed ? step.plan?.statement : undefined;
   if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
   // After a Describe it parses again, because behind a pooler the next round trip may reach another session.
-  let plan = statement === undefined
-    ? choose(step, context, risk)
-    : new Plan("unnamed", "certain", statement, statement.description.types);
+  let plan = statement
+    ? new Plan("unnamed", "certain", statement, statement.description.types)
+    : choose(step, context, risk);
   if (
     !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
   ) {
@@ -73,13 +73,13 @@ export function planStep(
     const fresh = withoutTypes(step, plan.statement.key, context, "none");
     plan = new Plan("describe", "certain", fresh.statement as Statement, fresh.declared); // it has one
   }
-  if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
+  if (plan.facts.copiesToClient && !step.options.transfer) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
   else {
     const checked = context.isHyperdrive
       ? asTrial(step, plan, untypedValues(step, plan.declared), context)
       : withCheck(step, plan, context, risk);
-    if (checked !== undefined) return step.plan = checked;
+    if (checked) return step.plan = checked;
     step.values = [];
   }
   return step.plan = plan;
@@ -115,13 +115,13 @@ function withCheck(
   const { statement, declared } = described;
   const { params, hasRawStrings: raw } = step;
   const { descriptions, types, cache, now } = context;
-  if (statement === undefined || !canCheck(step, context)) return undefined;
-  if (cache.find(statement.key, params, now) !== undefined) return undefined;
+  if (!statement || !canCheck(step, context)) return undefined;
+  if (cache.find(statement.key, params, now)) return undefined;
   const cached = descriptions.find(statement.key, params, now);
-  const isGuessed = cached === undefined;
+  const isGuessed = !cached;
   if (untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
     const tried = asTriedRead(step, described, context);
-    if (tried !== undefined) return tried;
+    if (tried) return tried;
   } else if (isGuessed) return undefined;
   const description = { ...statement.description, types: cached?.types ?? declared };
   const assumed = new Statement(statement.key, description);
@@ -188,7 +188,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
   if (isOneOff === true) return withoutTypes(step, key, context, risk);
   const own = context.cache.find(key, params, context.now);
-  if (own === undefined || context.isHyperdrive) {
+  if (!own || context.isHyperdrive) {
     return fromSharedDescription(step, key, context, risk);
   }
   if (
@@ -232,7 +232,7 @@ function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Ris
     return new Plan("prepare", "remembered", own, types);
   }
   const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
-  if (declared === undefined) {
+  if (!declared) {
     return withoutTypes(step, key, context, isGuessWrong(description, params, raw) ? "none" : risk);
   }
   const plan = new Plan("unnamed", "remembered", new Statement(key, description), declared);

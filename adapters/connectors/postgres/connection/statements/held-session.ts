@@ -52,7 +52,7 @@ export function runOnHeldSession(
   write("commit");
   const finish = (failure?: Failure): void => {
     sender.settings.answered(failure !== undefined, false);
-    if (step.result !== undefined) step.result.warning ??= commit?.result?.warning;
+    if (step.result) step.result.warning ??= commit?.result?.warning;
     given.result = step.result;
     settle(commit?.result ? undefined : failure);
   };

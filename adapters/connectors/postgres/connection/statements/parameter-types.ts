@@ -167,7 +167,7 @@ function changesForm(value: unknown, type: number, raw: boolean): boolean {
 function isStableNumber(value: number, type: number, isUtc: boolean): boolean {
   if (type === INT4) return (value | 0) === value;
   const range = INTEGER_RANGES.get(type);
-  if (range !== undefined) {
+  if (range) {
     return Number.isInteger(value) && value >= range[0] && value <= range[1];
   }
   return type === FLOAT4 ? Math.fround(value) === value : isStableInstant(type, isUtc);
@@ -261,7 +261,7 @@ function isPlainNumber(value: string, type: number): boolean {
   if (type === NUMERIC) return PLAIN_DECIMAL.test(value);
   if (type === FLOAT8) return value.length <= FLOAT8_LENGTH && PLAIN_DECIMAL.test(value);
   const range = INTEGER_RANGES.get(type);
-  if (range === undefined || !PLAIN_INTEGER.test(value)) return false;
+  if (!range || !PLAIN_INTEGER.test(value)) return false;
   const number = Number(value);
   return type === 20 || (number >= range[0] && number <= range[1]);
 }

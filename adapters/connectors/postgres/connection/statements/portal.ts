@@ -106,7 +106,7 @@ export function continuePortal<R>(
         reject(failure);
       },
       ready: (error) => {
-        if (error === undefined) resolve({ rows: [], fields: [], rowsAffected: 0 });
+        if (!error) resolve({ rows: [], fields: [], rowsAffected: 0 });
         else reject(error instanceof Failure ? error : serverFailure(error, "answering"));
       },
     });

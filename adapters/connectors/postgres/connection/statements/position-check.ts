@@ -29,7 +29,7 @@ export function checkedRun(
   settle: Settle,
   check: PositionCheck | undefined,
 ): Run {
-  if (check === undefined) return new Run(sender, steps, settle);
+  if (!check) return new Run(sender, steps, settle);
   const { pipeline } = sender;
   // Nothing would keep the query and the statements on one server.
   if (sender.status.isSequential) {
@@ -47,8 +47,8 @@ export function checkedRun(
     const refusal = completed >= ahead.length
       ? check.judge(readServerPosition(positionStep.answer))
       : (isRefusal(failure) ? check.judge(undefined) : undefined) ?? failure;
-    if (refusal === undefined || failure?.connection === "broken") {
-      return settle(failure, refusal === undefined ? completed - ahead.length : 0);
+    if (!refusal || failure?.connection === "broken") {
+      return settle(failure, refusal ? 0 : completed - ahead.length);
     }
     leaveTransaction(sender, () => settle(refusal, 0));
   });

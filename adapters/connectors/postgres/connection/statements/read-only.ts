@@ -48,7 +48,7 @@ export function readOnlyRun(
   return checkedRun(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
     const outcome = hasNotRun ? notRun("usable") : failure;
-    if (pipeline.last !== undefined) return settle(outcome);
+    if (pipeline.last) return settle(outcome);
     leaveTransaction(sender, () => settle(outcome), cleanUp(reset));
   }, check);
 }

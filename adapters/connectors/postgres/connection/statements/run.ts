@@ -95,7 +95,7 @@ export class Run implements Request {
     if (before) return this.#sendAfter(before);
     const isFollowUp = this.end > 0;
     const failure = this.#writeSteps(steps.length > 1 || first.isAlone);
-    if (failure !== undefined) return this.#finish(failure);
+    if (failure) return this.#finish(failure);
     if (this.#sender.isHyperdrive) this.#noteSent();
     this.defersSync = first.options.holdsSession === true && this.end === steps.length;
     // Only PgBouncer gets a Flush alone: PgCat sends no response before a Sync.
@@ -150,7 +150,7 @@ export class Run implements Request {
     let doubt: TypeStaleness = "none";
     for (let at = this.#from; at < this.end; at++) {
       const step = this.steps[at] as Step, plan = step.plan as Plan; // sent, so planned
-      if ((plan.mode === "prepared" || !plan.statement) && error === undefined) continue;
+      if ((plan.mode === "prepared" || !plan.statement) && !error) continue;
       sender.learn(step, plan, at > this.next);
       if (doubt !== "none" || at > this.next) continue;
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
@@ -159,12 +159,12 @@ export class Run implements Request {
     // was therefore rolled back, and may run again.
     if (this.sharesSync && fields?.code === "26000" && this.steps[0]?.result) doubt = "outdated";
     if (doubt !== "none") {
-      if (sender.pipeline.last !== undefined) return this.#settle(notRun("usable"), 0);
+      if (sender.pipeline.last) return this.#settle(notRun("usable"), 0);
       if (this.#mayRestart) return this.#restart();
     }
-    if (error !== undefined) return this.#afterError(error, doubt);
+    if (error) return this.#afterError(error, doubt);
     const last = this.steps[this.next];
-    if (last?.plan !== undefined) {
+    if (last?.plan) {
       if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
       if (last.plan.mode === "describe") return this.#sendDescribed(last);
     }
@@ -250,7 +250,7 @@ export class Run implements Request {
 
   #sendAfter(before: Step): void {
     new Run(this.#sender, [before], (failure) => {
-      if (failure !== undefined) this.#finish(failure);
+      if (failure) this.#finish(failure);
       // Outside a transaction block, the settings have ended with their request.
       else if (before.options.settings && !this.#sender.pipeline.inTransaction) {
         this.#abandon(connectFailure("PROTOCOL"));
@@ -337,7 +337,7 @@ export class Run implements Request {
     const isRead = this.steps.every(({ options }) => options.safety === "read");
     // With other callers' statements queued, the type query could deadlock: it would wait for those statements, which
     // may wait for this caller. So a read is repeated later, and a write is decoded without the lookup.
-    if (pipeline.last !== undefined && pipeline.state === "open") {
+    if (pipeline.last && pipeline.state === "open") {
       return isRead ? this.#settle(readAgain(), 0) : this.#decode(failure);
     }
     // Outside a transaction the statement is committed and must not run again, so its rows are decoded in any case.
@@ -347,12 +347,12 @@ export class Run implements Request {
   #lookUp(types: readonly number[], then: (refusal: Failure | undefined) => void): void {
     const { types: { ownTypes }, pipeline } = this.#sender;
     runInternalQuery(this.#sender, typeQuery(types), (refusal, rows) => {
-      if (refusal === undefined) ownTypes.learn(types, rows);
+      if (!refusal) ownTypes.learn(types, rows);
       else if (refusal.connection === "usable" && isUnsupportedOrForbidden(refusal.code)) {
         ownTypes.disableLookups();
       }
       // A failed type query aborts an open transaction, so the run fails.
-      if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
+      if (refusal && pipeline.inTransaction) this.#abandon(refusal);
       else then(refusal);
     });
     pipeline.writes.flush();
@@ -378,7 +378,7 @@ export class Run implements Request {
       if (failure?.connection === "broken") failure = alreadyEndedFailure(failure);
     }
     if (typeof caller === "function") caller(failure, completed);
-    else if (failure !== undefined) caller.reject(failure);
+    else if (failure) caller.reject(failure);
     else caller.resolve((this.steps[0] as Step).answer); // `steps` is never empty
   }
 }
@@ -392,7 +392,7 @@ export function leaveTransaction(
   const { pipeline } = sender;
   if (!pipeline.inTransaction || pipeline.state === "ended") return then();
   runInternalQuery(sender, text, (failure) => {
-    if (failure !== undefined) pipeline.destroy();
+    if (failure) pipeline.destroy();
     then();
   });
 }

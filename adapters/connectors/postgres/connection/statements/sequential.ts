@@ -28,7 +28,7 @@ export function settingsStep(sender: StatementSender, step: Step): Step | undefi
 export function stepBefore(sender: StatementSender, step: Step): Step | undefined {
   const command = sender.status.pipelining === "split" ? commandBefore(sender, step) : undefined;
   const before = command ? new Step(command, [], INTERNAL_QUERY) : settingsStep(sender, step);
-  sender.lastCommand = before === undefined && /^\s*(?:commit|end|rollback)\b/i.test(step.text)
+  sender.lastCommand = !before && /^\s*(?:commit|end|rollback)\b/i.test(step.text)
     ? step
     : undefined;
   step.isSimple ||= !(step instanceof SettingsStep) && fitsOneMessage(step);
@@ -60,7 +60,7 @@ function commandBefore(
   // A script goes to the primary only, and would leave the transaction open on a replica.
   if (pipeline.inTransaction && /^rollback; /i.test(text)) return "rollback";
   // After a COMMIT has failed, the proxy refuses every statement (25P02).
-  if (!pipeline.inTransaction && COMMITS.test(last) && lastCommand?.result === undefined) {
+  if (!pipeline.inTransaction && COMMITS.test(last) && !lastCommand?.result) {
     return "rollback";
   }
   // After ROLLBACK TO, it forgets that the transaction has written, and sends its reads to a replica.

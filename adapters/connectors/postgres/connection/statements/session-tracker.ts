@@ -63,7 +63,7 @@ export class SessionTracker {
    */
   keyWith(settings: SessionSettings | undefined): string {
     const own = settings?.entries.filter(([name]) => PARSE_SETTINGS.includes(name));
-    if (own === undefined || own.length === 0) return this.key;
+    if (!own || own.length === 0) return this.key;
     // Include the names of the settings that statements have changed. A RESET overrides a value in `settings`, but does
     // not show in `key`.
     const { current } = this.#sent.reduce(afterRun, this.#settings);

@@ -36,7 +36,7 @@ export function shareSync(
   mayPrepare: boolean,
 ): void {
   const { unnamed, prepare, prepared } = commits ??= encodeCommits();
-  writes.replaceSync(!mayPrepare ? unnamed : last.followsCommit === true ? prepared : prepare);
+  writes.replaceSync(!mayPrepare ? unnamed : last.followsCommit ? prepared : prepare);
   last.sharesSync = next.followsCommit = true;
 }
 

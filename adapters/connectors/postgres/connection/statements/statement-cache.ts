@@ -59,7 +59,7 @@ export class StatementCache {
   find(key: string, params: readonly unknown[], now: number): Statement | undefined {
     const found = fitting(this.#prepared.get(key), params) ??
       fitting(this.#described.get(key), params);
-    if (found === undefined || !isCurrent(found.description, now)) return undefined;
+    if (!found || !isCurrent(found.description, now)) return undefined;
     found.uses++;
     return found;
   }

@@ -138,7 +138,7 @@ export class StatementSender implements PlanningContext {
    * it needs a second round trip, changes how others are parsed, or is invalid.
    */
   planAmongOthers(step: Step): Plan | undefined {
-    if (parameterProblem(step.params) !== undefined) return undefined;
+    if (parameterProblem(step.params)) return undefined;
     let plan: Plan;
     try {
       plan = this.plan(step, step.options.safety === "read" ? "rerun" : "refusal");
@@ -149,7 +149,7 @@ export class StatementSender implements PlanningContext {
     if (facts.changes.length > 0 || mode === "describe" || mode === "checked") return undefined;
     if (mode === "simple" && step.options.protocol === undefined) return undefined;
     if (step.options.safety !== "read" && this.#mayReturnNewType(step, plan)) return undefined;
-    return mode === "prepared" || textProblem(step.text) === undefined ? plan : undefined;
+    return mode === "prepared" || !textProblem(step.text) ? plan : undefined;
   }
 
   /**
@@ -173,7 +173,7 @@ export class StatementSender implements PlanningContext {
     // A random extra parameter (nonce) keeps a statement with settings out of Hyperdrive's cache. ROLLBACK TO gets no
     // nonce, because the server accepts no parameters in a failed transaction.
     if (
-      settings !== undefined && this.isCached && mode !== "describe" &&
+      settings && this.isCached && mode !== "describe" &&
       facts.changes[0]?.kind !== "rollback to"
     ) {
       [values, declared] = withNonce(text, values, declared);
@@ -221,7 +221,7 @@ export class StatementSender implements PlanningContext {
     if (plan.trial?.hasSavepoint) this.#writeCommand(step, SAVEPOINT);
     const name = check?.name ?? statement?.name ?? "";
     writes.parse(name, text, declared).describe("S", name);
-    if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
+    if (check) step.commandsAhead += writeCheck(writes, check, isInTransaction);
   }
 
   #writeCommand(step: Step, text: string): void {
@@ -247,7 +247,7 @@ export class StatementSender implements PlanningContext {
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
     writes.execute(Math.min(limit?.maxFetchRows ?? 0, MAX_ROW_LIMIT));
-    if (check !== undefined) writes.close(name);
+    if (check) writes.close(name);
   }
 
   /**
@@ -257,7 +257,7 @@ export class StatementSender implements PlanningContext {
    */
   #writeSettings(step: Step, plan: Plan): void {
     const settings = this.missingSettings(step);
-    if (settings === undefined) return;
+    if (!settings) return;
     const commands = this.status.pipelining === "split" || settings.takesNoSnapshot
       ? setLocalCommands(settings)
       : [settingsQuery(settings)];
@@ -282,9 +282,9 @@ export class StatementSender implements PlanningContext {
     const { mode, statement, facts, closed, check } = plan;
     if (isSkipped) this.cache.closing.push(...closed);
     // The checked statement failed, so the server skipped its Close.
-    else if (check !== undefined && result === undefined) this.cache.closing.push(check.name);
-    if (mode === "prepared" || statement === undefined) return;
-    if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
+    else if (check && !result) this.cache.closing.push(check.name);
+    if (mode === "prepared" || !statement) return;
+    if (!types || !statement.decoder) return this.cache.close(statement);
     if (mode === "prepare" && statement.name === "") return;
     const { key, description: { hints, types: assumed, at, schema } } = statement;
     const isConfirmed = plan.basis === "remembered" &&
@@ -307,7 +307,7 @@ export class StatementSender implements PlanningContext {
       this.types.ownTypes.hasFailedGuess = true;
       return "perhaps";
     }
-    if (basis === "certain" || statement === undefined) return "none";
+    if (basis === "certain" || !statement) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
       return isWrong ? "perhaps" : "none";

@@ -71,7 +71,7 @@ export function hasCheckFailed(step: Step, failure: Failure, { inTransaction }: 
 export function isMismatch({ plan, types = [] }: Step): boolean {
   const { expected = [], excluded, plainStrings = [] } = plan?.check ?? {};
   if (plainStrings.some((i) => isUserDefinedType(types[i] ?? 0))) return true;
-  if (excluded !== undefined) return types.some((type, i) => excluded[i]?.includes(type));
+  if (excluded) return types.some((type, i) => excluded[i]?.includes(type));
   return types.join() !== expected.join();
 }
 

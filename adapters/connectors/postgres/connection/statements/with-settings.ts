@@ -49,7 +49,7 @@ export function statementRun(
   if (!needsBlock) return checkedRun(sender, steps, settle, check);
   const commit = new Step("commit", [], { ...COMMAND, safety });
   return checkedRun(sender, [new Step("begin", [], COMMAND), ...steps, commit], (failure) => {
-    if (step.result !== undefined) step.result.warning ??= commit.result?.warning;
+    if (step.result) step.result.warning ??= commit.result?.warning;
     leaveTransaction(sender, () => settle(failure));
   }, check);
 }

@@ -46,7 +46,7 @@ export function compileRowReader(
   variant: readonly number[],
 ): RowReader | undefined {
   const keys = names.length <= MAX_READER_COLUMNS ? literalsOf(names) : undefined;
-  if (keys === undefined) return undefined;
+  if (!keys) return undefined;
   const columns = binaryFloats.map(columnSource).join("");
   const body = `/* ${variant.join()} */ const view = viewOf(bytes); let n; ${columns}`;
   const source = rowFunction("bytes, at, end, readers", body, keys, (i) => `v${i}`);

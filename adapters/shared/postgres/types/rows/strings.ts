@@ -35,7 +35,7 @@ export function readString(bytes: Sliceable, from: number, to: number): string {
     let bits = 0;
     for (let at = from; at < to; at++) bits |= bytes[at] as number;
     if (bits < 128) return readAscii(bytes, from, to);
-  } else if (decoder !== undefined && to - from >= MIN_DECODER_BYTES) {
+  } else if (decoder && to - from >= MIN_DECODER_BYTES) {
     return decoder.decode(bytes.subarray(from, to));
   }
   return bytes.utf8Slice?.(from, to) ?? bytes.toString("utf8", from, to);
