@@ -145,7 +145,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   },
 
   "dashboard/": {
-    imports: ["mod.ts", "src/model/event.ts", "adapters/shared/api-format/"],
+    imports: ["mod.ts", "src/model/endpoint.ts", "adapters/shared/api-format/"],
     packages: ["preact"],
   },
   // An example uses what a user can. The demo starts the tests' servers.

@@ -5,7 +5,7 @@
  */
 
 import type { HoldfastEvent } from "../../mod.ts";
-import { BECAUSE_DOWN } from "../../src/model/event.ts";
+import { BECAUSE_DOWN } from "../../src/model/endpoint.ts";
 import type { EntryContent } from "./entry.ts";
 import { duration } from "./numbers.ts";
 

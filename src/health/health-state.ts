@@ -5,7 +5,7 @@
  * @module
  */
 
-import { BECAUSE_DOWN } from "../model/event.ts";
+import { BECAUSE_DOWN } from "../model/endpoint.ts";
 import { because as deductions } from "./rules/score.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";

@@ -117,3 +117,6 @@ export function parseRole(word: string): { role: Role; access: Access } | undefi
     ? { role: "replica", access: "readWrite" }
     : undefined;
 }
+
+/** The reason of a `circuit` event that only follows from the endpoint's `health` event. */
+export const BECAUSE_DOWN = "it is down";

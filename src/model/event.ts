@@ -336,6 +336,3 @@ const EVERY_TYPE: Readonly<Record<EventType, true>> = {
 
 /** All event types, for error messages. */
 export const EVENT_TYPES: readonly EventType[] = Object.keys(EVERY_TYPE) as EventType[]; // its own keys
-
-/** The reason of a `circuit` event that only follows from a `health` event. */
-export const BECAUSE_DOWN = "it is down";
