@@ -106,7 +106,7 @@ async function packInto(stage: string): Promise<Packed> {
   for (const file of ["package.json", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE"]) {
     if (existsSync(join(ROOT, file))) copyFileSync(join(ROOT, file), join(stage, file));
   }
-  for (const part of ["docs", "mod.ts", "src", "adapters"]) {
+  for (const part of ["docs", "mod.ts", "src", "adapters", "test/README.md"]) {
     cpSync(join(ROOT, part), join(stage, part), { recursive: true });
   }
   const complaint = await buildInto(join(stage, "dist"));

@@ -6,6 +6,7 @@
 
 import type { Random } from "../../ports/runtime.ts";
 import type { Member } from "../../model/topology.ts";
+import type { Measurement } from "../rules/measurements.ts";
 
 /** What a strategy may use besides the candidates. One object for each client, reused for every pick. */
 export interface BalanceContext {
@@ -21,9 +22,6 @@ export interface BalanceContext {
  * A strategy keeps no state of its own: what it must remember is in `draw` and each candidate's `load`.
  */
 export type Strategy = (candidates: readonly Member[], draw: BalanceContext) => Member;
-
-/** What only a health check finds out about a candidate: its `load.lagMs`, `load.score` and `load.roundTripMs`. */
-export type Measurement = "lag" | "score" | "distance";
 
 /** A strategy with the measurements that it reads. */
 export interface Balancing {

@@ -7,7 +7,6 @@
 
 import { peakMs } from "../../health/rules/load.ts";
 import type { Member } from "../../model/topology.ts";
-import type { Measurement } from "../balance/strategy.ts";
 
 /** Stands in for `probe.intervalMs` where that is 0 (our choice). */
 const WITHOUT_CHECKS_MS = 1_000;
@@ -27,6 +26,9 @@ export interface Measured {
   readonly measuredAt: number | undefined;
   readonly shared: { readonly lagAt: number; readonly probedAt: number };
 }
+
+/** What only a health check finds out about a candidate: its `load.lagMs`, `load.score` and `load.roundTripMs`. */
+export type Measurement = "lag" | "score" | "distance";
 
 /** What a read's selection depends on. */
 export interface Criteria extends Readonly<Record<Measurement, boolean>> {
