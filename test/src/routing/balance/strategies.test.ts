@@ -1,11 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { byWeights, STRATEGIES, STRATEGY_NAMES } from "../../../../src/routing/balance/mod.ts";
-import type {
-  BalanceContext,
-  Measurement,
-  Strategy,
-} from "../../../../src/routing/balance/strategy.ts";
+import type { BalanceContext, Strategy } from "../../../../src/routing/balance/strategy.ts";
+import type { Measurement } from "../../../../src/routing/rules/measurements.ts";
 import { usableWeight } from "../../../../src/routing/balance/weight.ts";
 import { weightedRoundRobin } from "../../../../src/routing/balance/round-robin.ts";
 import type { Load, Member } from "../../../../src/model/topology.ts";
