@@ -52,7 +52,7 @@ export interface Usage extends ClientUse {
   watchedAt: number;
   /** Since when it has counted as replaced. A use after that shows that it was not. */
   replacedAt: number;
-  /** Absent: the runtime does not know the other clients. */
+  /** `undefined`: the runtime does not know the other clients. */
   readonly instance: Instance | undefined;
 }
 

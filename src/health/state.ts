@@ -183,9 +183,9 @@ export interface HealthClient extends TopologyClient {
   sharedMonitoring: SharedMonitoring | undefined;
   /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
   awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
-  /** Absent: the client has not been used yet. */
+  /** `undefined`: the client has not been used yet. */
   usage: ClientUse | undefined;
-  /** Absent: the client knows of no platform that suspends it (`client/suspension.ts`). */
+  /** `undefined`: the client knows of no platform that suspends it (`client/suspension.ts`). */
   suspension: { readonly stopsProbes: boolean } | undefined;
   /** The number of calls that failed for good. */
   failedCalls: number;

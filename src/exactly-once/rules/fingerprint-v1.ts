@@ -151,7 +151,7 @@ const MAX_ARRAY_DEPTH = 24;
 
 function writtenOf(param: unknown, depth: number, numbers: Numbers): string {
   if (Array.isArray(param)) {
-    if (depth > MAX_ARRAY_DEPTH) throw new RangeError();
+    if (depth > MAX_ARRAY_DEPTH) throw new RangeError("The array is too deep");
     return JSON.stringify(Array.from(param, (one) => writtenOf(one, depth + 1, numbers)));
   }
   // The next call with the key may come from a runtime that has no Buffer.

@@ -226,7 +226,7 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
     return isNew && !client.sharedMonitoring ? "requests" : "doubts";
   }
   const isWell = health.state === "alive" && circuit.phase === "closed";
-  if (connector.scalesToZero === true) return dutyForSleeper(client, endpoint, isWell, now);
+  if (connector.scalesToZero === true) return dutyIfScalesToZero(client, endpoint, isWell, now);
   return isWell && isLeftToCalls(client, endpoint, now) ? "doubts" : "all";
 }
 
@@ -237,7 +237,7 @@ function isLeftToCalls(client: HealthClient, endpoint: HealthEndpoint, now: numb
 }
 
 /** A database that scales to zero is left asleep, unless it is in doubt while calls want it. */
-function dutyForSleeper(
+function dutyIfScalesToZero(
   client: HealthClient,
   { wantedAt }: HealthEndpoint,
   isWell: boolean,

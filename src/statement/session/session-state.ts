@@ -147,9 +147,9 @@ interface Found {
   readonly settings: Set<string>;
   reads: SessionUse | undefined;
   /** Whether the query contains something that may use a setting: a table, a call, a write. */
-  others: boolean;
+  mayUseSetting: boolean;
   /** Whether the query itself creates the state that it reads. */
-  makes: boolean;
+  createsState: boolean;
 }
 
 function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
@@ -165,8 +165,8 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     sets: undefined,
     settings: new Set(),
     reads: undefined,
-    others: false,
-    makes: false,
+    mayUseSetting: false,
+    createsState: false,
   };
   const lists = [false];
   for (let at = span.from; at < span.to; at++) {
@@ -194,14 +194,14 @@ function noteKeyword(span: Span, at: number, found: Found): void {
   } else if (word === "where") found.isLarger ||= at >= found.lockEnd && found.sources.size > 0;
   else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") {
     noteWork(found, at);
-  } else if (word === "returning") found.makes = true;
+  } else if (word === "returning") found.createsState = true;
 }
 
 /** Records which settings the query changes, and whether it reads one of them afterwards. */
 function noteSettingName(span: Span, at: number, found: Found): void {
   const { settings, text } = found;
   if (isWord(span.tokens[at], "current_setting")) {
-    found.others ||= settings.has(argumentOf(span, at, text));
+    found.mayUseSetting ||= settings.has(argumentOf(span, at, text));
   }
   if (isWord(span.tokens[at], "set_config")) settings.add(argumentOf(span, at, text));
 }
@@ -214,17 +214,17 @@ function useOf(span: Span, found: Found): SessionUse {
   }
   const variables = dialect === "mysql" ? readMysqlVariables(span) : undefined;
   const reads = found.reads ?? variables?.reads;
-  if (reads && !found.makes && !isOwnSequence(span, text)) return reads;
+  if (reads && !found.createsState && !isOwnSequence(span, text)) return reads;
   if (variables?.answers) {
     return { ...variables.answers, works: mayWrite(span, dialect) };
   }
-  const sets = found.others ? undefined : found.sets ?? variables?.sets;
-  return sets ? { ...sets, works: sets.works || found.makes } : WORKS;
+  const sets = found.mayUseSetting ? undefined : found.sets ?? variables?.sets;
+  return sets ? { ...sets, works: sets.works || found.createsState } : WORKS;
 }
 
 /** Records a table, a write or a call. Among the arguments of a lock it only computes the lock's key. */
 function noteWork(found: Found, at: number): void {
-  found.others = true;
+  found.mayUseSetting = true;
   found.isLarger ||= at >= found.lockEnd;
 }
 
@@ -271,7 +271,7 @@ function readCall(span: Span, at: number, found: Found): number {
     found.sets ??= callLeaves(state, name);
     // The arguments of the call do not use the setting.
     const end = afterParenthesis(span, at + 1);
-    found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
+    found.createsState ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
     return end - 1;
   }
   if (state === "lock") noteLock(span, at, found, name);
@@ -289,15 +289,15 @@ function noteLock(span: Span, at: number, found: Found, name: string): void {
 /** Records a call that leaves no setting, lock or slot. It may read what the session remembers, or advance a sequence. */
 function noteOtherCall(span: Span, at: number, found: Found, name: string): void {
   const memory = MEMORY.get(name);
-  if (memory !== undefined && !found.makes) {
+  if (memory !== undefined && !found.createsState) {
     // MySQL's last_insert_id(id) sets the value that it returns.
-    if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;
+    if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.mayUseSetting = true;
     else found.reads ??= { reads: memory, by: `${name}()`, works: true, isCall: true };
   } else if (ADVANCES.test(name)) {
-    found.makes = true;
-    found.others = true;
+    found.createsState = true;
+    found.mayUseSetting = true;
     found.isLarger = true;
-  } else if (BESIDE_LOCK.test(name)) found.others = true;
+  } else if (BESIDE_LOCK.test(name)) found.mayUseSetting = true;
   else if (!found.sources.has(at) && name !== "current_setting" && !isNoCall(span, at)) {
     noteWork(found, at);
   }
