@@ -6,7 +6,7 @@
  * @module
  */
 
-import { type ErrorFacts, HoldfastError } from "./model/error.ts";
+import { type ErrorFacts, hasRpcBrand, HoldfastError, isLocalError } from "./model/error.ts";
 import type { ServerReport } from "./model/failure.ts";
 import { describeProblem } from "./model/describe-problem.ts";
 
@@ -14,9 +14,61 @@ export {
   type ErrorCode,
   type ErrorFacts,
   HoldfastError,
-  isHoldfastError,
   type ReportedErrorFields,
 } from "./model/error.ts";
+
+// Not a union by `code`: after a `switch` over all codes the error would be `never`, and its `default` would not compile.
+/** A holdfast error of any class. The fields of a class, such as `constraint`, are set only for its `code`. */
+export type AnyHoldfastError =
+  & HoldfastError
+  & Partial<
+    & Omit<QueryError, keyof HoldfastError>
+    & Pick<OptionError, "problems">
+    & Pick<ParameterError, "expected" | "given">
+    & Pick<DeadlineError, "timeoutMs">
+    & Pick<NoPrimaryError, "because">
+    & Pick<StoreError, "overloaded">
+  >;
+
+/** The holdfast errors that a type names. By them, a `HoldfastError | string` is a `string` where the test fails. */
+type ErrorsIn<T> = T extends HoldfastError ? unknown extends T ? never : T : never;
+
+/**
+ * Whether a value is a holdfast error. Also true for an error from another copy of the package, or one that arrived
+ * with all its fields from a Durable Object or a service binding. The latter fails `instanceof`, so compare `code`.
+ */
+export function isHoldfastError<T>(
+  value: T | AnyHoldfastError,
+): value is AnyHoldfastError | ErrorsIn<T>;
+/** The same test as a callback: `errors.filter(isHoldfastError)`. */
+export function isHoldfastError(value: unknown): value is HoldfastError;
+export function isHoldfastError(value: unknown): boolean {
+  return isLocalError(value) || hasRpcBrand(value);
+}
+
+/** The longest chain of causes that is searched, because a chain may be circular (our choice). */
+const MAX_CAUSES = 32;
+
+/**
+ * Returns the holdfast error that was thrown, or the first one among the causes of what was thrown: Drizzle and
+ * `holdfast/pg` wrap it in errors of their own. `undefined`: there is none.
+ *
+ * For a statement on a connection that was already lost, it returns the error of that loss. An ORM throws the error of
+ * its ROLLBACK, which hides that the COMMIT before it may have succeeded.
+ */
+export function findHoldfastError(thrown: unknown): AnyHoldfastError | undefined {
+  let found: HoldfastError | undefined;
+  let error = thrown;
+  for (let depth = 0; depth <= MAX_CAUSES; depth++) {
+    if (isHoldfastError(error)) {
+      if (error.code !== "CLOSED" || error.executed !== "no") return error;
+      found = error;
+    }
+    if (typeof error !== "object" || error === null || !("cause" in error)) break;
+    error = error.cause;
+  }
+  return found;
+}
 
 /** One invalid option. */
 export interface OptionProblem {

@@ -103,6 +103,11 @@ export class HoldfastError extends Error {
   readonly attempts: number;
   /** What kind of failure ended the last attempt. */
   readonly kind: OutcomeKind | undefined;
+  /**
+   * Whether to try the call again later: the database was unreachable or busy, and `executed` is `no`. It is never true
+   * if this call may have written. It says nothing about the calls before it.
+   */
+  declare readonly retryLater?: boolean;
   /** How long to wait before another try, if that is known. */
   readonly retryAfterMs: number | undefined;
   /** The database's error code: a SQLSTATE such as `23505`, or MySQL's error number. */
@@ -133,17 +138,35 @@ export class HoldfastError extends Error {
     this.routine = facts.routine;
     this.where = facts.where;
     this.networkCode = facts.networkCode;
-    Object.defineProperties(this, { [BRAND]: { value: true }, [RPC_BRAND]: { value: true } });
+    Object.defineProperties(this, {
+      [BRAND]: { value: true },
+      [RPC_BRAND]: { value: true },
+      retryLater: { get: retryLater, configurable: true },
+    });
   }
 }
 
+/** The codes of the failures that may pass without a change to the program. */
+const TEMPORARY: readonly ErrorCode[] = [
+  "UNAVAILABLE",
+  "CIRCUIT_OPEN",
+  "NO_PRIMARY",
+  "EXHAUSTED",
+  "DEADLINE",
+  "CONFLICT",
+];
+
 /**
- * Whether a value is a holdfast error. Also true for an error from another copy of the package, or one that arrived
- * with all its fields from a Durable Object or a service binding. The latter fails `instanceof`, so compare `code`.
+ * A getter, because a transaction corrects `executed` after an earlier run that may have been committed. It is not named
+ * `retryable`: by that property Cloudflare's users decide to repeat a whole call of a Durable Object.
  */
-export function isHoldfastError(value: unknown): value is HoldfastError {
-  return isLocalError(value) ||
-    (value instanceof Error && RPC_BRAND in value && "executed" in value);
+function retryLater(this: HoldfastError): boolean {
+  return this.executed === "no" && this.kind !== "misconfigured" && TEMPORARY.includes(this.code);
+}
+
+/** Whether it has the mark and the fields that a holdfast error keeps across Workers RPC. */
+export function hasRpcBrand(value: unknown): boolean {
+  return value instanceof Error && RPC_BRAND in value && "executed" in value;
 }
 
 /**

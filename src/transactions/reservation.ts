@@ -99,7 +99,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #isDestroyed = false;
   /** Why the connection was lost. */
   #loss: Loss | undefined;
-  #isLossReported = false;
+  #reportedLoss: HoldfastError | undefined;
   /** No statement was answered yet: the connection may still be replaced. */
   #isUnused = true;
   #isSendingBegin = false;
@@ -400,9 +400,11 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** The error of a statement on a lost connection. The first one gets the reason, later ones a `ClosedError`. */
   #lostError(executed: Executed = "no"): HoldfastError {
     const loss = this.#loss;
-    if (!loss || this.#isLossReported) return lostEarlier(loss?.("no"));
-    this.#isLossReported = true;
-    return loss(executed);
+    if (!loss || this.#reportedLoss) return lostEarlier(this.#reportedLoss);
+    const error = loss(executed);
+    // Later errors have this one as their cause, which may say that a COMMIT was sent.
+    this.#reportedLoss = error;
+    return error;
   }
 
   /** `isLate`: a pooler has lent it a replica without the session's writes. So it has no session of its own to lose. */
@@ -461,7 +463,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** The connection is lost, and a statement's own error has said so. */
   lose(error: unknown): void {
     if (this.isLost || this.#isDestroyed) return;
-    this.#isLossReported = true;
+    this.#reportedLoss = error as HoldfastError;
     this.#end(() => error as HoldfastError, "broken");
   }
 

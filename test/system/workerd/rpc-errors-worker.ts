@@ -2,7 +2,13 @@
 
 import { DurableObject, env, WorkerEntrypoint } from "cloudflare:workers";
 import { connect } from "../../../adapters/connectors/postgres/mod.ts";
-import { ConflictError, type Holdfast, isHoldfastError, type Session } from "../../../mod.ts";
+import {
+  ConflictError,
+  type Holdfast,
+  type HoldfastError,
+  isHoldfastError,
+  type Session,
+} from "../../../mod.ts";
 
 const db: Holdfast = connect(String(env["URL"]));
 
@@ -62,8 +68,9 @@ export default {
           await object().fail(how);
         }),
     };
-    const error = await ways[way]?.().catch((thrown: unknown) => thrown) as Error;
-    const fields = Object.assign({ message: error.message }, error);
+    const error = await ways[way]?.().catch((thrown: unknown) => thrown) as HoldfastError;
+    const { message, retryLater } = error;
+    const fields = Object.assign({ message, retryLater }, error);
     return Response.json({ isKnown: isHoldfastError(error), fields, runs });
   },
 };

@@ -48,6 +48,7 @@ describe.skipIf(missing)(`errors over RPC ${missing ?? ""}`, () => {
   test.each([
     ["duplicate", { code: "QUERY", sqlState: "23505", constraint: "note_pkey", statement: 1 }],
     ["aborted", { name: "AbortedError", code: "ABORTED", executed: "no" }],
+    ["conflict", { code: "CONFLICT", retryLater: true }],
     ["option", { code: "OPTION", problems: [{ path: "options.timeoutMs" }] }],
   ])("%s arrives with every field", async (how, fields) => {
     const here = await seen(`/here/${how}`);
@@ -58,7 +59,7 @@ describe.skipIf(missing)(`errors over RPC ${missing ?? ""}`, () => {
   test("an ambiguous write keeps its code and executed: unknown", async () => {
     expect(await seen("/object/lost")).toMatchObject({
       isKnown: true,
-      fields: { code: "AMBIGUOUS_WRITE", executed: "unknown" },
+      fields: { code: "AMBIGUOUS_WRITE", executed: "unknown", retryLater: false },
     });
   });
 
