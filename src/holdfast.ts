@@ -44,7 +44,7 @@ import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { deferCall } from "./sessions/deferred-call.ts";
 import { Session } from "./session.ts";
-import type { BatchStatements, Sql } from "./options/statement.ts";
+import type { BatchResults, BatchStatements, Sql } from "./options/statement.ts";
 import { outward } from "./client/host-events.ts";
 import type { Observer } from "./ports/observer.ts";
 import { allHostsOf } from "./dispatch/find-endpoint.ts";
@@ -162,10 +162,10 @@ export class Holdfast implements AsyncDisposable {
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   // With a type parameter, a wrapper that has only the first signature is still assignable to this method.
   /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction<List extends BatchStatements>(
+  transaction<List extends BatchStatements | []>(
     statements: List,
     options?: BatchOptions,
-  ): Promise<Result[]>;
+  ): Promise<BatchResults<List>>;
   /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
   transaction<List extends readonly unknown[]>(
     work: (tx: Transaction) => List,
@@ -178,6 +178,15 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** Runs 1 to 1,000 statements in one transaction, and returns their results in order. All are committed, or none. */
+  batch<List extends BatchStatements | []>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<BatchResults<List>>;
+  /** The same without row types, for a wrapper or a mock of this method. */
+  batch<List extends BatchStatements | []>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<Result[]>;
   batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
     return this.current().batch(statements, options);
   }

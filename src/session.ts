@@ -33,6 +33,7 @@ import { reserveTerms } from "./dispatch/reserving.ts";
 import { send, sendBatch, sendTransaction } from "./dispatch/sending.ts";
 import { SessionReads } from "./dispatch/session-reads.ts";
 import {
+  type BatchResults,
   type BatchStatements,
   nestedAll,
   readBatch,
@@ -168,10 +169,10 @@ export class Session implements AsyncDisposable {
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   // With a type parameter, a wrapper that has only the first signature is still assignable to this method.
   /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction<List extends BatchStatements>(
+  transaction<List extends BatchStatements | []>(
     statements: List,
     options?: BatchOptions,
-  ): Promise<Result[]>;
+  ): Promise<BatchResults<List>>;
   /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
   transaction<List extends readonly unknown[]>(
     work: (tx: Transaction) => List,
@@ -212,6 +213,15 @@ export class Session implements AsyncDisposable {
    * @returns the result of each statement, in order
    * @throws a {@link HoldfastError}, whose `statement` is the index of the failed statement (from 0) if known
    */
+  batch<List extends BatchStatements | []>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<BatchResults<List>>;
+  /** The same without row types, for a wrapper or a mock of this method. */
+  batch<List extends BatchStatements | []>(
+    statements: List,
+    options?: BatchOptions,
+  ): Promise<Result[]>;
   async batch(
     statements: BatchStatements,
     options: BatchOptions = NO_OPTIONS,

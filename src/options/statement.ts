@@ -6,7 +6,7 @@
 
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
-import type { Result } from "../model/result.ts";
+import type { Result, Row } from "../model/result.ts";
 import { foreignSqlOf } from "../model/values/parameter-rule.ts";
 import {
   isSqlFragment,
@@ -83,6 +83,22 @@ export type BatchStatement = Sql | {
 
 /** The statements of a batch. A promise is that of a `db.sql`, which then does not run alone. */
 export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
+
+/** The row type that a statement of `db.sql` or `lazySql` declares; `never` if it declares none. */
+type DeclaredRow<Statement> = Statement extends
+  Promise<{ readonly rows: readonly (infer R)[] } | readonly (infer R)[]>
+  ? string extends keyof R ? never : Extract<R, object>
+  : never;
+
+// Programs assign the results to a `Result[]`, and a list of another length to the same variable. So a row is also a `Row`,
+// and a list without row types is no tuple.
+/** The results of a batch. If a statement declares its row type, as `db.sql<User>` does, they are a tuple. */
+export type BatchResults<List extends BatchStatements> = [DeclaredRow<List[number]>] extends [never]
+  ? Result[]
+  : {
+    -readonly [At in keyof List]: [DeclaredRow<List[At]>] extends [never] ? Result
+      : Result<DeclaredRow<List[At]> & Row>;
+  };
 
 /** Keeps each `db.sql` of a list from running alone. What is no list is refused later. */
 export function nestedAll<List>(list: List): List {
