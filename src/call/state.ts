@@ -30,6 +30,7 @@ import type {
 } from "../ports/connector.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { LeaseOwner } from "../pool/lease-owner.ts";
+import type { ColumnSettings } from "../statement/tag/column-case.ts";
 import type { Left } from "../statement/session/session-use.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
@@ -39,7 +40,7 @@ import type { AbortListeners } from "../async/abort-listeners.ts";
 import type { WaitEnd } from "../async/wait.ts";
 
 /** The settings for calls, and those of the folders below. */
-export interface CallSettings extends RoutingSettings {
+export interface CallSettings extends RoutingSettings, ColumnSettings {
   readonly execution: ExecutionStrategy;
   /** When a hedged read sends its second attempt; `undefined`: reads are not hedged. */
   readonly hedge: HedgeStrategy | undefined;

@@ -33,6 +33,7 @@ import { readPreference } from "./read-preference.ts";
 import { at, Inspector, objectWith } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 import type { OwnFunctions } from "../statement/statement-cache.ts";
+import { type ColumnOfKey, snakeCase } from "../statement/tag/column-case.ts";
 import type { HoldfastOptions } from "./types.ts";
 
 /** The resolved options. */
@@ -107,6 +108,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     tenantRefusal: has.sessionSettings
       ? read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal
       : undefined,
+    columnOfKey: read(given["columnCase"], readColumnCase),
     closeTimeoutMs,
     observer,
     warnings: given.warnings,
@@ -190,6 +192,12 @@ function readBalance(inspector: Inspector, value: unknown): Balancing {
   }
   const name = inspector.word("balance", value, STRATEGY_NAMES);
   return name === undefined ? DEFAULT_BALANCING : STRATEGIES[name];
+}
+
+function readColumnCase(inspector: Inspector, value: unknown): ColumnOfKey {
+  if (typeof value === "function") return value as ColumnOfKey;
+  if (value !== "snake") inspector.refuse("columnCase", value, '"snake" or a function');
+  return snakeCase;
 }
 
 function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | undefined {

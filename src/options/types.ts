@@ -318,6 +318,12 @@ export interface HoldfastOptions {
   readonly sharing?: SharingOptions;
   /** Alert rules and where alerts are delivered; `false`: no alerts. */
   readonly alerts?: AlertOptions | false;
+  /**
+   * Converts the keys of `sql.insert` and `sql.update` to column names. `"snake"` writes `displayName` as `display_name`,
+   * the reverse of the driver's `transform: "camel"`. A function returns the column of a key.
+   * @default none: a key is the column's name
+   */
+  readonly columnCase?: "snake" | ((key: string) => string);
   /** What your own database functions do: read or write. */
   readonly classify?: ClassifySettings;
   /** Read your own writes: how a session sees what it wrote. */

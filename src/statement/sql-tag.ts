@@ -44,8 +44,8 @@ export interface SqlTag {
    * Without `columns`, every own key is a column: **always list them for untrusted input.** A value that is missing or
    * `undefined` is the column's default. Throws a `UsageError` if there is no row or no value.
    *
-   * On PostgreSQL, more than 65,533 values are packed into a few parameters. A column's default, unless it is NULL, and
-   * a fragment must then be used by every row or by none.
+   * On PostgreSQL, more than 65,533 values are packed into a few parameters. A column with a default then needs a value
+   * in every row or in none, and a column with a fragment needs the same one in every row.
    */
   readonly insert: <T extends object>(
     rows: readonly T[] | T,

@@ -57,6 +57,7 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
     store: {},
     sharing: {},
     alerts: {},
+    columnCase: {},
     classify: {},
     session: {},
     requireTenant: {},

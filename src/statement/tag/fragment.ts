@@ -9,6 +9,7 @@ import { FRAGMENT } from "../../model/values/parameter-rule.ts";
 import type { SessionSettings } from "../../model/session-settings.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
+import type { ColumnSettings } from "./column-case.ts";
 import { quoteName } from "../../model/values/spelling.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
@@ -22,7 +23,9 @@ export interface SqlFragment {
 }
 
 /** What decides where, and as whom, the statements of a session, a transaction or a reserved connection run. */
-export interface StatementOwner<Client = { readonly dialect: Dialect }> {
+export interface StatementOwner<
+  Client = { readonly dialect: Dialect; readonly settings: ColumnSettings },
+> {
   readonly client: Client;
   readonly settings: SessionSettings | undefined;
   readonly withoutTenant: boolean;

@@ -7,10 +7,12 @@
 import { UsageError } from "../../errors.ts";
 import { jsonOf } from "../../model/values/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
+import type { ColumnOfKey } from "./column-case.ts";
 import { identifier, join, raw } from "./compose.ts";
 import {
   fragment,
   isSqlFragment,
+  type RenderContext,
   type SqlFragment,
   template as sql,
   withRewrite,
@@ -23,33 +25,36 @@ export function insert(given: object, ...allowed: readonly unknown[]): SqlFragme
   if (rows.length === 0) {
     throw new UsageError("sql.insert was given no rows: skip the statement for an empty list");
   }
-  const columns = columnsOf("sql.insert", rows, allowed);
-  const names = join(columns.map((name) => identifier(name)));
-  const tuples = tuplesOf(rows, columns);
-  return withRewrite(sql`(${names}) values ${tuples}`, ({ dialect, isOverLimit, textBefore }) => {
-    if (dialect === "mysql") {
-      return sql`(${names}) values ${fragment(tuples.parts, tuples.values.map(forMysql))}`;
+  const keys = keysOf("sql.insert", rows, allowed);
+  const tuples = tuplesOf(rows, keys);
+  const clause = (columns: readonly string[], values: SqlFragment): SqlFragment =>
+    sql`(${join(columns.map((name) => identifier(name)))}) values ${values}`;
+  return withRewrite(clause(keys, tuples), (context) => {
+    const columns = columnsOf(keys, context);
+    if (context.dialect === "mysql") {
+      return clause(columns, fragment(tuples.parts, tuples.values.map(forMysql)));
     }
-    refuseLongNames(columns);
-    return isOverLimit ? bulkInsert(textBefore, columns, tuples.values) : undefined;
+    const renamed = columns === keys ? undefined : clause(columns, tuples);
+    if (!context.isOverLimit) return renamed;
+    return bulkInsert(context.textBefore, columns, tuples.values) ?? renamed;
   });
 }
 
 /** `sql.update` */
 export function update(changes: object, ...allowed: readonly unknown[]): SqlFragment {
-  const columns = columnsOf("sql.update", [changes], allowed);
-  const values = columns.map((name) => ownValue(changes, name));
-  const assign = (all: readonly unknown[]): SqlFragment =>
+  const keys = keysOf("sql.update", [changes], allowed);
+  const values = keys.map((key) => ownValue(changes, key));
+  const assign = (columns: readonly string[], all: readonly unknown[]): SqlFragment =>
     join(columns.map((name, at) => sql`${identifier(name)} = ${all[at]}`));
-  return withRewrite(assign(values), ({ dialect }) => {
-    if (dialect === "mysql") return assign(values.map(forMysql));
-    refuseLongNames(columns);
-    return undefined;
+  return withRewrite(assign(keys, values), (context) => {
+    const columns = columnsOf(keys, context);
+    if (context.dialect === "mysql") return assign(columns, values.map(forMysql));
+    return columns === keys ? undefined : assign(columns, values);
   });
 }
 
-/** The allowed columns for which some row has a value. A list that is `undefined` is refused: it must not allow all. */
-function columnsOf(caller: string, rows: readonly object[], allowed: readonly unknown[]): string[] {
+/** The allowed keys for which some row has a value. A list that is `undefined` is refused: it must not allow all. */
+function keysOf(caller: string, rows: readonly object[], allowed: readonly unknown[]): string[] {
   const listed = allowed.flat();
   if (!listed.every((name) => typeof name === "string")) {
     throw new UsageError(`The columns of ${caller} are a list of names, such as ["name", "email"]`);
@@ -107,11 +112,33 @@ function tuplesOf(rows: readonly object[], columns: readonly string[]): SqlFragm
   return fragment(parts, values);
 }
 
-function refuseLongNames(columns: readonly string[]): void {
-  if (columns.every(fitsAsName)) return;
+/** The columns of the keys on the client that sends the statement: the same list, unless it has `columnCase`. */
+function columnsOf(keys: readonly string[], { dialect, sender }: RenderContext): readonly string[] {
+  const columnOfKey = sender?.client.settings.columnOfKey;
+  const columns = columnOfKey ? converted(keys, columnOfKey) : keys;
+  if (dialect === "mysql" || columns.every(fitsAsName)) return columns;
   throw new UsageError(
     `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
   );
+}
+
+/** MySQL accepts two assignments to one column, so a visitor's `is_admin` could replace the application's `isAdmin`. */
+function converted(keys: readonly string[], columnOfKey: ColumnOfKey): string[] {
+  const columns = new Set<string>();
+  for (const key of keys) {
+    const column: unknown = columnOfKey(key);
+    const shown = JSON.stringify(key.slice(0, MAX_NAME_BYTES));
+    if (typeof column !== "string" || column === "") {
+      throw new UsageError(`The function columnCase returned no column name for the key ${shown}`);
+    }
+    if (columns.has(column)) {
+      throw new UsageError(
+        `With columnCase, the key ${shown} names the same column as another key: list the columns to leave one out`,
+      );
+    }
+    columns.add(column);
+  }
+  return [...columns];
 }
 
 /** As a parameter for MySQL an array is a list of values. As the value of one column it can only be JSON. */

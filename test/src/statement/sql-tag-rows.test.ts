@@ -7,7 +7,7 @@ import {
 import { readSql } from "../../../src/options/statement.ts";
 import { sql, type SqlFragment } from "../../../src/statement/sql-tag.ts";
 
-const SENDER = { client: { dialect: "postgres" } } as never;
+const SENDER = { client: { dialect: "postgres", settings: {} } } as never;
 const read = (fragment: SqlFragment) => readSql(SENDER, sql`insert into t ${fragment}`, undefined);
 const textOf = (fragment: SqlFragment): string =>
   read(fragment).text.slice("insert into t ".length);

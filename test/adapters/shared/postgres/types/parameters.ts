@@ -112,7 +112,7 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     what: "An array for a domain over arrays",
-    because: "it is one",
+    because: "a domain takes the values of its base type",
     example: ["[1, 2]", "scores"],
     holds: (value, column) => Array.isArray(value) && column === "scores",
   },

@@ -1,0 +1,87 @@
+/** `columnCase` converts the keys of `sql.insert` and `sql.update`, and nothing else. */
+
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { type ClientOptions, connect } from "../../../../adapters/connectors/postgres/mod.ts";
+import { lazySql, sql, tokenTableSql } from "../../../../mod.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
+
+describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 0 });
+    return () => cluster.stop();
+  });
+  beforeEach(async () => {
+    await client().query(`drop table if exists people;
+      create table people (display_name text, point_x_y int, das_übrige jsonb, "keptAsIs" int)`);
+  });
+
+  function client(
+    options: ClientOptions = { columnCase: "snake" },
+    transform: "camel" | "pascal" | "kebab" = "camel",
+  ) {
+    const db = connect({ url: cluster.primary.url(), transform }, options);
+    onTestFinished(() => db.close());
+    return db;
+  }
+  const insert = (rows: object) => sql`insert into people ${sql.insert(rows)}`;
+
+  test.for(["camel", "pascal", "kebab"] as const)(
+    "a row read as %s can be written",
+    async (name) => {
+      const db = client(undefined, name);
+      const read = sql`select display_name, point_x_y, das_übrige from people`;
+      await db.query(insert({ display_name: "Ann", point_x_y: 1 }));
+      const { rows: [row = {}] } = await db.query(read);
+      await db.query(insert(row));
+      await db.sql`update people set ${sql.update(row)}`;
+      expect((await db.query(read)).rows).toEqual([row, row]);
+    },
+  );
+
+  test("it applies to every way to send a statement, also above the limit of parameters", async () => {
+    const db = client(), one = insert({ displayName: "Ann" });
+    await db.transaction((tx) => tx.query(one));
+    await db.batch([one]);
+    await db.reserve((connection) => connection.query(one));
+    await db.withSession(async () => await lazySql(db)`${one}`);
+    await Array.fromAsync(db.stream(sql`${one} returning 1`));
+    await db.query(insert(Array.from({ length: 70_000 }, () => ({ displayName: "Bob" }))));
+    expect((await db.sql`select count(display_name)::int as n from people`).rows)
+      .toEqual([{ n: 70_005 }]);
+  });
+
+  test("identifiers, the keys in JSON, and the keys on another client stay", async () => {
+    const { rows } = await client().sql`${insert({ dasÜbrige: { innerKey: 1 } })}
+      returning das_übrige::text as json, ${sql.identifier("keptAsIs")}`;
+    expect(rows).toEqual([{ json: '{"innerKey": 1}', keptAsIs: null }]);
+    expect((await client({}).query(insert({ keptAsIs: 1 }))).rowsAffected).toBe(1);
+  });
+
+  test("a function names the columns, and has to name each", async () => {
+    const columns: Record<string, string> = { name: "display_name" };
+    const db = client({ columnCase: (key) => columns[key]! });
+    expect((await db.query(insert({ name: "Ann" }))).rowsAffected).toBe(1);
+    await expect(db.query(insert({ other: 1 }))).rejects.toMatchObject({ code: "USAGE" });
+  });
+
+  test.for([{ displayName: "a", display_name: "b" }, { ["A".repeat(40)]: 1 }])(
+    "two keys for one column, or a column that becomes too long, are refused (%#)",
+    async (row) => {
+      await expect(client().sql`update people set ${sql.update(row)}`)
+        .rejects.toMatchObject({ code: "USAGE" });
+    },
+  );
+
+  test("an idempotency key from before the option was set is still the same work", async () => {
+    await client().query(tokenTableSql("postgres"));
+    for (const db of [client({}), client()]) {
+      await db.query(insert({ display_name: "Ann" }), [], { idempotencyKey: "k" });
+    }
+    expect((await client().sql`select from people`).rows).toHaveLength(1);
+  });
+
+  test("another value is refused", () => {
+    expect(() => client({ columnCase: "camel" as never })).toThrow("Invalid columnCase");
+  });
+});
