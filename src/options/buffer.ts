@@ -9,14 +9,16 @@ import type { BufferSettings, FailoverSettings } from "../failover/state.ts";
 import type { Inspector } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 
+// Vitess calls this request buffering.
 /**
- * The limits of the wait queue, in which calls wait during a restart or a failover (Vitess: request buffering). Calls
- * wait by default. If you set any of these limits, calls also wait for an address that has never responded.
+ * The limits of the wait queue, in which calls wait during a restart or a failover. Calls wait by default. If you
+ * set any of these limits, calls also wait for an address that has never responded.
  */
 export interface BufferOptions {
+  // Vitess' 10 s are too short for Patroni and RDS. The default is a second less than a call's timeout, so that a
+  // process that relays the call learns that nothing ran.
   /**
-   * How long a call waits for an endpoint; 0: not at all. Vitess' 10 s are too short for Patroni and RDS. The default
-   * is a second less than a call's timeout, so that a process that relays the call learns that nothing ran.
+   * How long a call waits for an endpoint; 0: not at all.
    * @default {29_000}
    * @range {0 to 2_147_483_647} ms
    */
@@ -33,14 +35,16 @@ export interface BufferOptions {
    * @range {1 to 1_099_511_627_776} count
    */
   readonly maxBytes?: number;
+  // As in Vitess.
   /**
-   * After twice `windowMs` without a primary, no call waits for this long (Vitess).
+   * After twice `windowMs` without a primary, waiting is turned off for at least this long.
    * @default {60_000}
    * @range {0 to 2_147_483_647} ms
    */
   readonly minBetweenMs?: number;
+  // As in Vitess.
   /**
-   * Waiting calls sent at once to a new primary (Vitess); each response or slow call releases two more.
+   * Waiting calls sent at once to a new primary; each response or slow call releases two more.
    * @default {1}
    * @range {1 to 10_000} count
    */

@@ -8,26 +8,30 @@ import type { DemoteHook, PromoteHook } from "../failover/state.ts";
 
 /** The circuit breaker of each endpoint: when it opens, and how it closes again. */
 export interface CircuitSettings {
+  // As in Envoy and Finagle.
   /**
-   * Failures in a row that open an endpoint's circuit (Envoy, Finagle).
+   * Failures in a row that open an endpoint's circuit.
    * @default {5}
    * @range {1 to 1_000_000} count
    */
   readonly consecutiveFailures?: number;
+  // As in opossum.
   /**
-   * Share of failed calls in the window that opens the circuit (opossum).
+   * Share of failed calls in the window that opens the circuit.
    * @default {0.5}
    * @range {0.01 to 1} ratio
    */
   readonly failureRatio?: number;
+  // The default is low, because a single isolate makes few calls.
   /**
-   * Calls in the window before a ratio counts; low, because a single isolate makes few calls.
+   * How many calls the window must have before a ratio can open the circuit.
    * @default {10}
    * @range {1 to 1_000_000} count
    */
   readonly minimumCalls?: number;
+  // As in opossum.
   /**
-   * Length of the window in which the ratios are measured (opossum).
+   * Length of the window in which the ratios are measured.
    * @default {10_000}
    * @range {100 to 3_600_000} ms
    */
@@ -38,8 +42,9 @@ export interface CircuitSettings {
    * @range {1 to 2_147_483_647} ms
    */
   readonly slowCallMs?: number;
+  // As in resilience4j.
   /**
-   * Share of slow calls that opens the circuit (resilience4j).
+   * Share of slow calls that opens the circuit.
    * @default off
    * @range {0.01 to 1} ratio
    */
@@ -51,7 +56,8 @@ export interface CircuitSettings {
    */
   readonly cooldownMs?: number;
   /**
-   * The longest time that the circuit stays open before a trial. A store's pause grows to 20 times this in a long outage.
+   * The longest time that the circuit stays open before a trial. In a long outage, a circuit that is shared through
+   * a `store` stays open up to 20 times as long.
    * @default {30_000}
    * @range {1 to 3_600_000} ms
    */
@@ -62,8 +68,9 @@ export interface CircuitSettings {
    * @range {1 to 1_000} count
    */
   readonly halfOpenTrials?: number;
+  // As HAProxy's `rise 2`.
   /**
-   * Successful trials in a row that close the circuit (HAProxy rise 2).
+   * Successful trials in a row that close the circuit.
    * @default {2}
    * @range {1 to 1_000} count
    */
@@ -76,7 +83,7 @@ export interface CircuitSettings {
   readonly trialTimeoutMs?: number;
   /**
    * Most calls that wait for an endpoint, as `buffer.maxWrites`; 0: an open circuit refuses calls at once.
-   * @default {1_000_000}; `0` if you change another number of `circuit`
+   * @default {1_000_000}; `0` if any other option of `circuit` differs from its default
    * @range {0 to 1_000_000} count
    */
   readonly maxWaiting?: number;
@@ -84,15 +91,17 @@ export interface CircuitSettings {
 
 /** Health checks: how endpoints are probed. */
 export interface ProbeOptions {
+  // As MongoDB's heartbeat.
   /**
-   * Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes. If absent, it grows up to a
-   * minute while nothing changes.
+   * Time between two probes of an endpoint; 0: no periodic probes. If absent, it grows up to a minute while nothing
+   * changes.
    * @default {10_000}
    * @range {0 to 2_147_483_647} ms
    */
   readonly intervalMs?: number;
+  // As in ProxySQL.
   /**
-   * How long an endpoint may take to answer a probe (ProxySQL).
+   * How long an endpoint may take to answer a probe.
    * @default {1_000}
    * @range {1 to 2_147_483_647} ms
    */
@@ -103,14 +112,16 @@ export interface ProbeOptions {
    * @range {1 to 2_147_483_647} ms
    */
   readonly doubtAfterMs?: number;
+  // As in HAProxy.
   /**
-   * Failures in a row, ending with a failed probe, that mark an endpoint down (HAProxy).
+   * Failures in a row, ending with a failed probe, that mark an endpoint down.
    * @default {3}
    * @range {1 to 100} count
    */
   readonly fall?: number;
+  // As in HAProxy.
   /**
-   * Responses in a row that mark an endpoint up again (HAProxy).
+   * Responses in a row that mark an endpoint up again.
    * @default {2}
    * @range {1 to 100} count
    */
@@ -172,8 +183,9 @@ export interface RecoveryOptions {
    * @default {"manual"}
    */
   readonly failback?: "manual" | "automatic";
+  // As in pgpool-II.
   /**
-   * How long the declared primary must be a healthy replica before automatic failback (pgpool-II).
+   * How long the declared primary must be a healthy replica before automatic failback.
    * @default {60_000}
    * @range {0 to 2_147_483_647} ms
    */
@@ -214,26 +226,30 @@ export interface OutlierOptions {
    * @range {1 to 1_000_000} count
    */
   readonly minimumCalls?: number;
+  // Envoy's default is 30 s.
   /**
-   * How long the first ejection lasts; the nth lasts n times as long (Envoy 30 s).
+   * How long the first ejection lasts; the nth lasts n times as long.
    * @default {5_000}
    * @range {1 to 3_600_000} ms
    */
   readonly baseEjectionMs?: number;
+  // As in Envoy.
   /**
-   * The longest ejection (Envoy).
+   * The longest ejection.
    * @default {300_000}
    * @range {1 to 3_600_000} ms
    */
   readonly maxEjectionMs?: number;
   /**
-   * Largest share of endpoints ejected at once; one of two may be, never the last; 0: none.
+   * The largest share of endpoints that are ejected at once; 0: none. One of two endpoints may be ejected, but never
+   * the last one.
    * @default {0.5}
    * @range {0 to 1} ratio
    */
   readonly maxEjectedRatio?: number;
+  // As in Envoy.
   /**
-   * If fewer endpoints than this share are healthy, none is ejected for being slow (Envoy).
+   * If fewer endpoints than this share are healthy, none is ejected for being slow.
    * @default {0.5}
    * @range {0 to 1} ratio
    */

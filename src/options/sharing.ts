@@ -25,9 +25,10 @@ export interface SharingOptions {
    * @range {0 to 10_000} ms
    */
   readonly coldWaitMs?: number;
+  // The default is MongoDB's heartbeat. The store counts the processes of the last minute, so each has to sync
+  // several times in it.
   /**
-   * Time between two syncs with the store while all endpoints are healthy (MongoDB heartbeat). The store counts the
-   * processes of the last minute, so each has to sync several times in it.
+   * Time between two syncs with the store while all endpoints are healthy.
    * @default {10_000}
    * @range {100 to 20_000} ms
    */
@@ -38,8 +39,9 @@ export interface SharingOptions {
    * @range {10 to 20_000} ms
    */
   readonly busySyncMs?: number;
+  // The default is a fifth of a Durable Object's soft limit.
   /**
-   * Target rate of syncs per second for all processes together (a fifth of a Durable Object's soft limit).
+   * Target rate of syncs per second for all processes together.
    * @default {200}
    * @range {1 to 100_000} count
    */

@@ -119,8 +119,9 @@ export type HedgeOptions =
   | {
     /** In place of `afterMs`: waits for the 95th percentile of the response times. */
     readonly after: "p95";
+    // Finagle's default is 1 ms.
     /**
-     * With `after: "p95"`: the shortest time before a second attempt (Finagle: 1 ms).
+     * With `after: "p95"`: the shortest time before a second attempt.
      * @default {5}
      * @range {1 to 2_147_483_647} ms
      */
@@ -129,14 +130,16 @@ export type HedgeOptions =
 
 /** The retry budget: limits retries to a share of the calls. */
 export interface RetryBudgetOptions {
+  // As in Finagle.
   /**
-   * Retries allowed per call, measured over ten seconds (Finagle).
+   * Retries allowed per call, measured over ten seconds.
    * @default {0.2}
    * @range {0 to 1} ratio
    */
   readonly ratio?: number;
+  // As in Finagle.
   /**
-   * Retries that are always allowed, however few calls there are (Finagle).
+   * Retries that are always allowed, however few calls there are.
    * @default {10}
    * @range {0 to 100_000} count
    */
@@ -151,21 +154,23 @@ export interface PoolOptions {
    * @range {0 to 10_000} count
    */
   readonly min?: number;
+  // As in pg-pool and postgres.js.
   /**
-   * Most connections to one endpoint (pg-pool, postgres.js).
+   * Most connections to one endpoint.
    * @default {10}
    * @range {1 to 10_000} count
    */
   readonly max?: number;
+  // The default is high: programs written for `pg`, which has no limit, may start a query for each row of a file.
   /**
-   * Most calls that wait for a connection to one endpoint. Programs written for `pg`, which has no limit, may start a
-   * query for each row of a file. A waiting query takes about 3 kB.
+   * Most calls that wait for a connection to one endpoint. A waiting query takes about 3 kB.
    * @default {250_000}
    * @range {0 to 1_000_000} count
    */
   readonly maxQueue?: number;
+  // As in MongoDB CMAP.
   /**
-   * Most connects to one endpoint at once (MongoDB CMAP).
+   * Most connects to one endpoint at once.
    * @default {2}; 3 in a request of a Worker
    * @range {1 to 1_000} count
    */
@@ -183,14 +188,16 @@ export interface PoolOptions {
    * @range {1 to 2_147_483_647} ms
    */
   readonly acquireTimeoutMs?: number;
+  // As in pg-pool.
   /**
-   * How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use.
+   * How long a connection may be idle before it is closed; 0: as long as the client is in use.
    * @default {10_000}
    * @range {0 to 2_147_483_647} ms
    */
   readonly idleTimeoutMs?: number;
+  // As in postgres.js.
   /**
-   * A connection is replaced at an age between half of this time and all of it (postgres.js); 0: never.
+   * A connection is replaced at an age between half of this time and all of it; 0: never.
    * @default {3_600_000}
    * @range {0 to 2_147_483_647} ms
    */
@@ -201,9 +208,10 @@ export interface PoolOptions {
    * @range {0 to 2_147_483_647} ms
    */
   readonly validateAfterIdleMs?: number;
+  // The algorithm is Gradient2.
   /**
-   * If responses are slower than usual by more than this factor, fewer calls may run at once (Gradient2). More
-   * than 1, or 0: never fewer, even if the server is full.
+   * If responses are slower than usual by more than this factor, fewer calls may run at once. The factor must be
+   * above 1. With 0 the limit is never lowered, even if the server is full.
    * @default {undefined}: only a full server lowers the limit
    * @range {0 to 1_000} factor
    */
@@ -266,9 +274,12 @@ export interface TokenOptions {
   readonly exactlyOnce?: boolean;
 }
 
-/** The options of `createHoldfast`. `OPTION_TABLE` lists every number with its default and range. */
+/** The options of a client. `OPTION_TABLE` lists every numeric option with its default and range. */
 export interface HoldfastOptions {
-  /** The endpoints of one database: its primary and its replicas. */
+  /**
+   * The endpoints of one database: its primary and its replicas. Only for `createHoldfast`: `connect` makes them
+   * from its first argument.
+   */
   readonly endpoints: readonly EndpointOptions[];
   /** Which endpoints may serve reads. @default {"primary"} */
   readonly readPreference?: ReadPreferenceName | ReadPreferenceOptions;
@@ -278,7 +289,7 @@ export interface HoldfastOptions {
   readonly execution?: ExecutionOptions;
   /** The circuit breaker of each endpoint. */
   readonly circuit?: CircuitSettings;
-  /** Retry budget (Finagle): limits retries to a share of the calls, so that they cannot overload a weak database. */
+  /** Retry budget: limits retries to a share of the calls, so that they cannot overload a weak database. */
   readonly retryBudget?: RetryBudgetOptions;
   /**
    * Hedged reads: sends a slow read to a second endpoint as well. The second attempt counts for `maxAttempts`

@@ -16,7 +16,7 @@ export interface TimeoutStrategy {
    */
   readonly connectionMs: number;
   /**
-   * How long a query may take, with all its attempts and waits.
+   * How long a query may take, with all its attempts and waits. It is the default of a call's `timeoutMs`.
    * @default {30_000}
    * @range {1 to 2_147_483_647} ms
    */

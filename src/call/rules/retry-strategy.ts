@@ -81,10 +81,10 @@ export interface LinearOptions {
   readonly maxAttempts?: number;
 }
 
-/**
- * The options of {@link RetryStrategy.exponential}. The defaults follow MongoDB's client backpressure specification,
- * except `maxDelayMs`: MongoDB's 10 s are too long for a short invocation.
- */
+// The defaults follow MongoDB's client backpressure specification, except `maxDelayMs`: MongoDB's 10 s are too long
+// for a short invocation. Full jitter caused the least server load in AWS's comparison. Cloudflare D1 makes three
+// attempts too.
+/** The options of {@link RetryStrategy.exponential}. */
 export interface ExponentialOptions {
   /** The delay before the first retry, before jitter is applied. @default {100} */
   readonly initialDelayMs?: number;
@@ -92,9 +92,9 @@ export interface ExponentialOptions {
   readonly maxDelayMs?: number;
   /** The factor by which the delay grows with each retry. @default {2} */
   readonly multiplier?: number;
-  /** How the delays are randomised. Full jitter caused the least server load in AWS's comparison. @default {"full"} */
+  /** How the delays are randomised. @default {"full"} */
   readonly jitter?: Jitter;
-  /** The maximum number of attempts, including the first. @default {3} (Cloudflare D1, MongoDB) */
+  /** The maximum number of attempts, including the first. @default {3} */
   readonly maxAttempts?: number;
 }
 

@@ -94,27 +94,28 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
     "The highest replication lag of a replica that may serve reads. A read measures the lag if need be, and data may be older by another `probe.intervalMs`. If absent, the session's or the client's value applies.",
   "execution.timeout.connectionMs":
     "How long one connect may take, with name lookup, TLS and login.",
-  "execution.timeout.queryMs": "How long a query may take, with all its attempts and waits.",
+  "execution.timeout.queryMs":
+    "How long a query may take, with all its attempts and waits. It is the default of a call's `timeoutMs`.",
   "execution.timeout.transactionMs":
     "How long a transaction may take, from the call to the end of its commit.",
   "execution.timeout.bulkMs": "How long a call with `bulk: true` may take.",
   "pool.min":
     "Connections to each endpoint that stay open although no call needs them, as long as the client is in use.",
-  "pool.max": "Most connections to one endpoint (pg-pool, postgres.js).",
+  "pool.max": "Most connections to one endpoint.",
   "pool.maxQueue":
-    "Most calls that wait for a connection to one endpoint. Programs written for `pg`, which has no limit, may start a query for each row of a file. A waiting query takes about 3 kB.",
-  "pool.maxConnecting": "Most connects to one endpoint at once (MongoDB CMAP).",
+    "Most calls that wait for a connection to one endpoint. A waiting query takes about 3 kB.",
+  "pool.maxConnecting": "Most connects to one endpoint at once.",
   "pool.maxPipeline": "Most quick statements sent together on one connection; 1: no pipelining.",
   "pool.acquireTimeoutMs":
     "How long a call waits for a connection before it tries another endpoint. Unless you set this, a call waits until its deadline if there is no other endpoint or the queue moves fast enough.",
   "pool.idleTimeoutMs":
-    "How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use.",
+    "How long a connection may be idle before it is closed; 0: as long as the client is in use.",
   "pool.maxLifetimeMs":
-    "A connection is replaced at an age between half of this time and all of it (postgres.js); 0: never.",
+    "A connection is replaced at an age between half of this time and all of it; 0: never.",
   "pool.validateAfterIdleMs":
     "A connection that was idle for this long is checked before it is used; 0: never.",
   "pool.latencyTolerance":
-    "If responses are slower than usual by more than this factor, fewer calls may run at once (Gradient2). More than 1, or 0: never fewer, even if the server is full.",
+    "If responses are slower than usual by more than this factor, fewer calls may run at once. The factor must be above 1. With 0 the limit is never lowered, even if the server is full.",
   "session.pinAfterWriteMs":
     "How long a session reads from the primary after its own write, if the database reports no positions. 0: sessions do not track their writes at all.",
   "session.catchUpMs":
@@ -128,38 +129,35 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "recovery.failoverAfterMs":
     "How long automatic failover waits for a dead primary to come back. With 0, a restart replaces it.",
   "recovery.failbackAfterMs":
-    "How long the declared primary must be a healthy replica before automatic failback (pgpool-II).",
-  "buffer.windowMs":
-    "How long a call waits for an endpoint; 0: not at all. Vitess' 10 s are too short for Patroni and RDS. The default is a second less than a call's timeout, so that a process that relays the call learns that nothing ran.",
+    "How long the declared primary must be a healthy replica before automatic failback.",
+  "buffer.windowMs": "How long a call waits for an endpoint; 0: not at all.",
   "buffer.maxWrites": "Most calls that wait for an endpoint.",
   "buffer.maxBytes":
     "Most bytes of the waiting calls' texts and parameters, approximately: 256 MiB.",
   "buffer.minBetweenMs":
-    "After twice `windowMs` without a primary, no call waits for this long (Vitess).",
+    "After twice `windowMs` without a primary, waiting is turned off for at least this long.",
   "buffer.drain":
-    "Waiting calls sent at once to a new primary (Vitess); each response or slow call releases two more.",
+    "Waiting calls sent at once to a new primary; each response or slow call releases two more.",
   "probe.intervalMs":
-    "Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes. If absent, it grows up to a minute while nothing changes.",
-  "probe.timeoutMs": "How long an endpoint may take to answer a probe (ProxySQL).",
+    "Time between two probes of an endpoint; 0: no periodic probes. If absent, it grows up to a minute while nothing changes.",
+  "probe.timeoutMs": "How long an endpoint may take to answer a probe.",
   "probe.doubtAfterMs":
     "How long a statement runs before its endpoint is probed; less if the endpoint is usually fast.",
-  "probe.fall":
-    "Failures in a row, ending with a failed probe, that mark an endpoint down (HAProxy).",
-  "probe.rise": "Responses in a row that mark an endpoint up again (HAProxy).",
-  "circuit.consecutiveFailures":
-    "Failures in a row that open an endpoint's circuit (Envoy, Finagle).",
-  "circuit.failureRatio": "Share of failed calls in the window that opens the circuit (opossum).",
+  "probe.fall": "Failures in a row, ending with a failed probe, that mark an endpoint down.",
+  "probe.rise": "Responses in a row that mark an endpoint up again.",
+  "circuit.consecutiveFailures": "Failures in a row that open an endpoint's circuit.",
+  "circuit.failureRatio": "Share of failed calls in the window that opens the circuit.",
   "circuit.minimumCalls":
-    "Calls in the window before a ratio counts; low, because a single isolate makes few calls.",
-  "circuit.windowMs": "Length of the window in which the ratios are measured (opossum).",
+    "How many calls the window must have before a ratio can open the circuit.",
+  "circuit.windowMs": "Length of the window in which the ratios are measured.",
   "circuit.slowCallMs": "A call that takes longer is slow, if `slowCallRatio` is given.",
-  "circuit.slowCallRatio": "Share of slow calls that opens the circuit (resilience4j).",
+  "circuit.slowCallRatio": "Share of slow calls that opens the circuit.",
   "circuit.cooldownMs":
     "How long the circuit stays open the first time; doubles with each reopening, with jitter.",
   "circuit.maxCooldownMs":
-    "The longest time that the circuit stays open before a trial. A store's pause grows to 20 times this in a long outage.",
+    "The longest time that the circuit stays open before a trial. In a long outage, a circuit that is shared through a `store` stays open up to 20 times as long.",
   "circuit.halfOpenTrials": "Most trial calls at once while the circuit is half-open.",
-  "circuit.successesToClose": "Successful trials in a row that close the circuit (HAProxy rise 2).",
+  "circuit.successesToClose": "Successful trials in a row that close the circuit.",
   "circuit.trialTimeoutMs": "A trial without a result counts as lost after this time.",
   "circuit.maxWaiting":
     "Most calls that wait for an endpoint, as `buffer.maxWrites`; 0: an open circuit refuses calls at once.",
@@ -171,28 +169,25 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
     "An endpoint is ejected if its share of failed calls is higher than its peers' by this much.",
   "outlier.minimumCalls":
     "Calls within a second that an endpoint needs to be compared with its peers.",
-  "outlier.baseEjectionMs":
-    "How long the first ejection lasts; the nth lasts n times as long (Envoy 30 s).",
-  "outlier.maxEjectionMs": "The longest ejection (Envoy).",
+  "outlier.baseEjectionMs": "How long the first ejection lasts; the nth lasts n times as long.",
+  "outlier.maxEjectionMs": "The longest ejection.",
   "outlier.maxEjectedRatio":
-    "Largest share of endpoints ejected at once; one of two may be, never the last; 0: none.",
+    "The largest share of endpoints that are ejected at once; 0: none. One of two endpoints may be ejected, but never the last one.",
   "outlier.panicRatio":
-    "If fewer endpoints than this share are healthy, none is ejected for being slow (Envoy).",
-  "retryBudget.ratio": "Retries allowed per call, measured over ten seconds (Finagle).",
+    "If fewer endpoints than this share are healthy, none is ejected for being slow.",
+  "retryBudget.ratio": "Retries allowed per call, measured over ten seconds.",
   "retryBudget.minRetriesPerSecond":
-    "Retries that are always allowed, however few calls there are (Finagle).",
+    "Retries that are always allowed, however few calls there are.",
   "hedge.afterMs": "A read without a response for this long is sent to a second endpoint too.",
-  "hedge.minMs": 'With `after: "p95"`: the shortest time before a second attempt (Finagle: 1 ms).',
+  "hedge.minMs": 'With `after: "p95"`: the shortest time before a second attempt.',
   "logQueries.slowMs": "Logs only the statements that took at least this long.",
   "sharing.timeoutMs": "The timeout of a request to the store; no call waits for it.",
   "sharing.coldWaitMs":
     "How long the first calls of a new isolate wait for the shared state; 0: not at all.",
-  "sharing.quietSyncMs":
-    "Time between two syncs with the store while all endpoints are healthy (MongoDB heartbeat). The store counts the processes of the last minute, so each has to sync several times in it.",
+  "sharing.quietSyncMs": "Time between two syncs with the store while all endpoints are healthy.",
   "sharing.busySyncMs":
     "Time between two syncs after an endpoint has failed or come back. It grows to `quietSyncMs` as an outage lasts.",
-  "sharing.syncsPerSecond":
-    "Target rate of syncs per second for all processes together (a fifth of a Durable Object's soft limit).",
+  "sharing.syncsPerSecond": "Target rate of syncs per second for all processes together.",
   "sharing.quorumRatio":
     "An endpoint's circuit opens everywhere when more than this share of the processes using it find it down.",
   "alerts.intervalMs": "Time between two checks of the alert rules.",
