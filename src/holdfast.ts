@@ -215,7 +215,20 @@ export class Holdfast implements AsyncDisposable {
    * (`docs/read-your-writes.md`). Inside `withSession` it has that session's `role` and `settings` too, unless
    * you pass `withoutTenant`.
    *
+   * The usual way is `sessionPerRequest` for a request, and `db.withSession` for other work. Use `db.session()` to
+   * pass a session around yourself, as in a runtime without `AsyncLocalStorage`. Only calls on the returned object
+   * belong to it, and it does not track the writes of a surrounding session.
+   *
    * @throws an {@link OptionError} or a {@link BookmarkError}
+   *
+   * @example
+   * ```ts
+   * import { connect } from "holdfast/postgres";
+   *
+   * const db = connect("postgres://app:secret@db-a/shop");
+   * const tokyo = db.session({ settings: { timezone: "Asia/Tokyo" } });
+   * console.log((await tokyo.query("show timezone")).rows); // → [ { TimeZone: 'Asia/Tokyo' } ]
+   * ```
    */
   session(options: SessionOptions = NO_OPTIONS): Session {
     return this.#opener.open(options, true);

@@ -354,7 +354,7 @@ export class Session implements AsyncDisposable {
   }
 
   /**
-   * Returns a bookmark of the session's writes. A session created with `db.session({ bookmark })`, also in another
+   * Returns a bookmark of the session's writes. The session of `db.withSession(work, { bookmark })`, also in another
    * process, sees at least these writes. The bookmark has fewer than 200 characters (letters, digits, `.`, `-` and
    * `_`), and needs no escaping in a cookie or header. `undefined`: the session wrote nothing and had no bookmark.
    *

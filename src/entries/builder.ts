@@ -25,7 +25,35 @@ export type FurtherOptions = Omit<
   "endpoints" | "balance" | "readPreference" | "execution"
 >;
 
-/** Builds an {@link AvailabilitySystem}, option by option. */
+/**
+ * Builds an {@link AvailabilitySystem} with chained calls. `build()` asks every endpoint for its role, and the
+ * result's `holdfast` is the client itself.
+ *
+ * The usual way is `connect([primary, replica], options)`. Use the builder for code that is written for its
+ * `executeQuery` and `executeCommand`.
+ *
+ * @example
+ * ```ts
+ * import { AvailabilitySystemBuilder, databaseEndpoint, ExecutionStrategy } from "holdfast";
+ * import { postgres } from "holdfast/postgres";
+ *
+ * const master = postgres("postgres://app:secret@db-a/shop");
+ * const replica = postgres("postgres://app:secret@db-b/shop");
+ *
+ * const system = await new AvailabilitySystemBuilder()
+ *   .withLoadBalancingStrategy("leastConnections")
+ *   .withReadPreference("secondaryPreferred")
+ *   .withExecutionStrategy(ExecutionStrategy.robust())
+ *   .addDatabaseEndpoint(databaseEndpoint("master", master, "master", 1))
+ *   .addDatabaseEndpoint(databaseEndpoint("replica1", replica, "slave", 1))
+ *   .build();
+ *
+ * await system.executeQuery("SELECT * FROM users WHERE active = ?", [true], "select");
+ * await system.executeCommand("UPDATE users SET active = ? WHERE name = ?", [true, "Ann"]);
+ * console.log(system.getSystemStats().totalEndpoints); // → 2
+ * await system.close();
+ * ```
+ */
 export class AvailabilitySystemBuilder {
   readonly #endpoints: EndpointOptions[] = [];
   #options: Omit<HoldfastOptions, "endpoints"> = {};

@@ -14,7 +14,7 @@ import { show } from "../ports/inspector.ts";
 import { selectsReplica } from "../topology/presumed-primary.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 
-/** The options of `connect`: those of `createHoldfast` except `endpoints`. */
+/** The second argument of `connect`: the client's options (docs/options.md). */
 export type ClientOptions = Omit<HoldfastOptions, "endpoints"> & {
   /**
    * If a URL is missing or invalid, each call fails with the `OptionError`, and `connect` does not throw it. For builds

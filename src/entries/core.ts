@@ -1,21 +1,6 @@
 /**
  * `holdfast/core`: a client with the capabilities that it is given, for a Worker that should load little. A bundler leaves
- * out the others.
- *
- * Without any it runs single statements, as `holdfast` does: connection pools, health checks, circuit breakers, safe
- * retries, load balancing, read preferences, sessions for the requests of a Worker, and calls that wait while the primary is
- * away.
- *
- * @example
- * ```ts
- * import { createHoldfast, transactions } from "holdfast/core";
- * import { scripted } from "holdfast/scripted";
- *
- * const db = createHoldfast({
- *   endpoints: [{ id: "a", role: "primary", connector: scripted() }],
- * }, { transactions });
- * await db.transaction((tx) => tx.query("select 1 as one"));
- * ```
+ * out the others. The usual way to a client is `connect(url)`, which has them all.
  *
  * @module
  */
@@ -33,17 +18,27 @@ export interface CapabilityOf<Name extends string> {
   readonly name: Name;
 }
 
-/** The capabilities that a client may have. */
+/** The capabilities that a client may have. `holdfast/core` exports each under the name of its field. */
 export interface ChosenCapabilities {
+  /** `db.transaction()`, `db.batch()` and `db.reserve()`. */
   readonly transactions?: CapabilityOf<"transactions">;
+  /** `db.stream()`. */
   readonly streaming?: CapabilityOf<"streaming">;
+  /** Bookmarks, and sessions that see their own writes on replicas. Without it, a read on a replica may miss them. */
   readonly readYourWrites?: CapabilityOf<"readYourWrites">;
+  /** The options `role` and `settings` of a session, and `requireTenant`. */
   readonly sessionSettings?: CapabilityOf<"sessionSettings">;
+  /** The options `idempotencyKey`, `exactlyOnce` and `tokens`, and `db.tokens`. */
   readonly exactlyOnce?: CapabilityOf<"exactlyOnce">;
+  /** The option `hedge`. */
   readonly hedgedReads?: CapabilityOf<"hedgedReads">;
+  /** The option `alerts`, with its default rules. */
   readonly alerts?: CapabilityOf<"alerts">;
+  /** `db.failover()`, `db.failback()`, and the option `recovery.failover`. */
   readonly failover?: CapabilityOf<"failover">;
+  /** The options `store` and `sharing`, and `db.command()`. */
   readonly sharing?: CapabilityOf<"sharing">;
+  /** `db.listen()`. */
   readonly listening?: CapabilityOf<"listening">;
 }
 
@@ -72,10 +67,25 @@ export const sharing: CapabilityOf<"sharing"> = values.sharing;
 export const listening: CapabilityOf<"listening"> = values.listening;
 
 /**
- * Creates a client with the given capabilities. What needs another one throws a `UsageError`, and an option that does is
- * refused.
+ * Creates a client with only the given capabilities, so that a bundler can leave out the others.
+ *
+ * The usual way is `connect(url)`, which has all capabilities. Use `holdfast/core` when your bundle must be smaller.
+ *
+ * Every client runs single statements, with connection pools, health checks, circuit breakers, safe retries, load
+ * balancing, read preferences and sessions. Its calls wait while there is no primary. A call that needs a missing
+ * capability fails with a `UsageError` that names it, and an option that needs one is refused.
  *
  * @throws an `OptionError` that lists every invalid option
+ *
+ * @example
+ * ```ts
+ * import { createHoldfast, transactions } from "holdfast/core";
+ * import { postgres } from "holdfast/postgres";
+ *
+ * const endpoints = [{ id: "a", connector: postgres("postgres://app:secret@db-a/shop") }];
+ * const db = createHoldfast({ endpoints }, { transactions });
+ * console.log((await db.transaction((tx) => tx.query("select 1 as one"))).rows); // → [ { one: 1 } ]
+ * ```
  */
 export function createHoldfast(
   options: HoldfastOptions,

@@ -52,6 +52,11 @@ export interface MiddlewareOptions
  * Gives every request its own session as `c.var.db`. The session has a deadline, uses the request's `waitUntil` on
  * Workers, and sees the caller's earlier writes through a bookmark. An invalid bookmark is ignored.
  *
+ * The usual way is `sessionPerRequest`, or `sessionMiddleware` after authentication. Use `holdfastMiddleware` in
+ * Hono if you want `c.var.db`, or one timeout for all calls of a request. Unlike those two, it sets the bookmark
+ * cookie by default. With a client from `createHoldfast()`, pass `{ scope: true }`, or `db` and its ORMs run outside
+ * the session.
+ *
  * @example
  * ```ts
  * import { holdfastMiddleware, type SessionEnv } from "holdfast/hono-middleware";
@@ -61,7 +66,7 @@ export interface MiddlewareOptions
  * const db = connect("postgres://app:secret@db-a/shop");
  * const app = new Hono<SessionEnv>();
  * app.use(holdfastMiddleware(db));
- * app.get("/users", async (c) => c.json((await db.query("select name from users")).rows));
+ * app.get("/users", async (c) => c.json((await c.var.db.query("select name from users")).rows));
  * console.log((await app.request("/users")).status); // → 200
  * ```
  */

@@ -1,19 +1,7 @@
 /**
  * `holdfast/postgres-js`: PostgreSQL over the package `postgres` (postgres.js), version 3 or 4.
  *
- * ```ts
- * import { createHoldfast } from "holdfast";
- * import { postgresJs } from "holdfast/postgres-js";
- *
- * const db = createHoldfast({
- *   endpoints: [
- *     { id: "main", connector: postgresJs("postgres://app:secret@db-a/shop", { ssl: "verify-full" }) },
- *   ],
- * });
- * await db.close();
- * ```
- *
- * `holdfast/postgres` needs no other package, and has more features: docs/connectors.md lists the differences.
+ * `holdfast/postgres` needs no other package, and has more features: {@link postgresJs} lists the differences.
  *
  * @module
  */
@@ -34,6 +22,32 @@ export type { PostgresJsOptions };
 /**
  * Creates a connector from the arguments of postgres.js's `postgres()`, or from a Hyperdrive binding. It opens no
  * connection and never throws: invalid options are listed in `problems` and make `connect` reject.
+ *
+ * The usual way is `connect(url)`, with holdfast's own driver. Use `postgresJs` if you need a feature of the package
+ * `postgres` (version 3 or 4), such as its `socket` option.
+ *
+ * Options and defaults are those of postgres.js: **without `ssl` nothing is encrypted**. Its pool options (`max`,
+ * `idle_timeout` and others) are refused, and results have holdfast's types (docs/types.md). Its limits are:
+ *
+ * - Nothing is pipelined. Parameters cost a second round trip without `prepare: true`, which your pooler must
+ *   support.
+ * - Behind a pooler, a statement that timed out keeps running. Set the role's `statement_timeout`.
+ * - holdfast follows a failover, but promotes no replica.
+ * - A text of several statements gives one result, and `holdfast/pg` refuses it.
+ * - Idle connections keep the process alive, and health checks wake a sleeping database.
+ * - It has no option `fresh` for a second Hyperdrive binding.
+ * - With version 3, arrays of your own types are strings. `fetch_types`, or `target_session_attrs` with a single
+ *   host, can crash the process.
+ * - With version 4, an invalid parameter fails the open transaction.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "holdfast/postgres";
+ * import { postgresJs } from "holdfast/postgres-js";
+ *
+ * const db = connect(postgresJs("postgres://app:secret@db-a/shop"));
+ * console.log((await db.query("select name from users")).rows.length); // → 2
+ * ```
  */
 export function postgresJs(
   url: string | URL | HyperdriveBinding | PostgresJsOptions,

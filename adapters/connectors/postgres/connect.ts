@@ -21,7 +21,7 @@ import { postgres } from "./postgres.ts";
 export type ConnectTarget = string | URL | HyperdriveBinding | PostgresOptions | Connector;
 
 /**
- * The options of {@link connect}: those of `createHoldfast` except `endpoints`, and two for Hyperdrive. `cached`
+ * The second argument of {@link connect}: the client's options (docs/options.md), and two for Hyperdrive. `cached`
  * (whether the query cache is on) applies to every target. `fresh` (a second binding with the cache off) applies to the
  * first target only.
  */

@@ -2,29 +2,6 @@
  * `holdfast/remote`: a connector to the HTTP API (`holdfast/hono`) of a remote holdfast client. It lets a runtime that
  * has only `fetch` (Vercel's edge, a Worker without TCP) reach a TCP database through your own server or Worker.
  *
- * ```ts
- * import { createHoldfast } from "holdfast";
- * import { remote } from "holdfast/remote";
- *
- * // Create the token with `newToken()`, and load it from a secret store.
- * const token = "hf_0123456789";
- * const connector = remote({ url: "https://db.example.com", token });
- * const db = createHoldfast({ endpoints: [{ id: "home", role: "primary", connector }] });
- * ```
- *
- * Each statement or batch is one request. Interactive transactions are not supported, because no session lasts between
- * requests. The remote client retries failed statements. The local client retries only on another endpoint, with two
- * exceptions: a request that the HTTP API did not admit (for example at its rate limit), and a read whose response was
- * lost. Errors keep their class, `executed`, `sqlState` and `retryAfterMs`, but a remote `CircuitOpenError` or
- * `NoPrimaryError` becomes an `UnavailableError`.
- *
- * If the read preference is not `primary` and `maxLagMs` is not set, reads use the remote replicas, even while there is
- * no primary. Bookmarks (positions for reading your own writes) cannot be exchanged between the local and the remote
- * client. `exactlyOnce` works only for some statements, such as a plain insert.
- *
- * If two endpoints lead to one database, give both the same role: the second takes over when the first does not
- * respond. With `role: "readOnly"` the second endpoint serves reads as well.
- *
  * @module
  */
 
@@ -52,6 +29,34 @@ export interface RemoteConnector extends Connector {
 /**
  * Creates a remote connector. It sends no request and never throws: invalid options are listed in `problems` and make
  * `connect` reject.
+ *
+ * The usual way is `connect(url)`, straight to the database. Use `remote` in a runtime without TCP. It calls the
+ * HTTP API of another holdfast client (docs/http-api.md), whose limits apply. Pass it to `createHoldfast`, which
+ * loads no TCP driver.
+ *
+ * - Each statement or batch is one request, so there are no interactive transactions. Use `db.batch()`, with
+ *   `readOnly: true` for a `read` token.
+ * - The remote client retries failed statements. The local client retries only on another endpoint, except for a
+ *   request that the API did not admit (as at its rate limit) and a read whose response was lost.
+ * - Errors keep their class, `executed`, `sqlState` and `retryAfterMs`, but a `CircuitOpenError` or `NoPrimaryError`
+ *   becomes an `UnavailableError`.
+ * - If the read preference is not `primary` and has no `maxLagMs`, reads use the remote replicas, even while there
+ *   is no primary.
+ * - A bookmark of the local client is invalid at the remote one, and the other way round.
+ * - `exactlyOnce` works only for some statements, such as a plain insert.
+ * - Parameters that are strings of JSON or hex are decoded (docs/types.md). As a date, `20260131` means that day.
+ * - For a fallback route, add a second endpoint with the same role. It takes over when the first does not respond.
+ *   With `role: "readOnly"`, the second endpoint serves reads as well.
+ *
+ * @example
+ * ```ts
+ * import { createHoldfast } from "holdfast";
+ * import { remote } from "holdfast/remote";
+ *
+ * // Create the token with `newToken()`, and load it from a secret store.
+ * const connector = remote({ url: "https://db.example.com", token: "hf_0123456789" });
+ * const db = createHoldfast({ endpoints: [{ id: "home", role: "primary", connector }] });
+ * ```
  */
 export function remote(options: RemoteOptions): RemoteConnector {
   const { target, problems } = readOptions(options);

@@ -53,6 +53,11 @@ export interface OnCloudflare<Env extends object> {
 /**
  * Creates a Worker's client from an options factory. No connection or timer is started before the first call.
  *
+ * The usual way is `connect(env.DATABASE_URL)` at module scope, with the `env` of `cloudflare:workers`. Use
+ * `onCloudflare` if the options must come from the `env` that a handler receives: there, `holdfast(env)` is the
+ * client. `holdfast.coordinator(DurableObject)` and `holdfast.pool(DurableObject)` are the base classes of its
+ * Durable Objects, and `holdfast.scheduled` is the handler for a cron trigger. The bundle always includes them.
+ *
  * Annotate the result's type, as below. The `Env` that `wrangler types` generates refers to the coordinator's class,
  * which is derived from the result, so an inferred type would be circular.
  *

@@ -35,6 +35,8 @@ const ClientBase: typeof pg.Client = withOverrides(PgClient);
 /**
  * A `pg.Client` that runs its queries through holdfast, for libraries that pool clients themselves, such as Sequelize.
  *
+ * The usual way is `connect(url)`. Use `Client` for code or a library that is written for `pg`.
+ *
  * Reads that leave no session state follow the read preference. The first statement of any other kind pins the client
  * to one connection to the primary. Inside `db.withSession()` or `sessionPerRequest()`, a query uses that `Session`.
  * In Workers, only the request that created a client can use it.
@@ -56,10 +58,15 @@ export class Client extends ClientBase {
   /**
    * Creates a client from a configuration of `pg`. Clients with equal configurations share one holdfast client, which
    * closes when the last of them ends.
+   *
+   * The usual way is `connect(url)`. Use this form to keep code that is written for `pg`.
    */
   constructor(config?: string | ClientConfig);
   /**
    * Creates a `pg` client that sends its queries through `db`. If `db` is a `Session`, every query uses that session.
+   *
+   * The usual way is to query the client from `connect(url)` itself. Use this form for a library that needs a
+   * `pg.Client`.
    */
   constructor(db: Holdfast | Session, options?: ClientOptions);
   constructor(first?: string | ClientConfig | Holdfast | Session, options: ClientOptions = {}) {

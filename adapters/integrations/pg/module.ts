@@ -29,6 +29,8 @@ export interface Pool extends PoolMembers {}
  * `withSession`). Without a current session, all pools of a holdfast client share one session, so each query sees
  * earlier writes. Create the pool at module scope, even in Workers, where each request gets separate clients.
  *
+ * The usual way is `connect(url)`. Use `Pool` for code or a library that is written for `pg`.
+ *
  * A client keeps its session state, such as that of `set`, `listen` or an advisory lock, also after its release. `max`
  * limits the number of clients. Each client can have a connection, unless the holdfast client has a lower `pool.max`.
  *
@@ -49,17 +51,31 @@ export interface Pool extends PoolMembers {}
  */
 export const Pool: Omit<typeof original.Pool, "prototype"> & {
   readonly prototype: Pool;
-  /** Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes. */
+  /**
+   * Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes.
+   *
+   * The usual way is `connect(url)`. Use this form to keep code that is written for `pg`.
+   */
   new (config?: Config.PoolConfig): Pool;
-  /** Creates a pool on a holdfast client or a session. `end()` leaves the holdfast client open. */
+  /**
+   * Creates a pool on a holdfast client or a session. `end()` leaves the holdfast client open.
+   *
+   * The usual way is to query the client from `connect(url)` itself. Use this form for a library that needs a
+   * `pg.Pool`.
+   */
   new (db: Holdfast | Session, options?: PoolOptions): Pool;
 } = OwnPool;
 
 /** The exports of `pg`, with holdfast's `Pool` and `Client`. */
 export interface PgModule extends Omit<typeof original, "Pool" | "Client" | "native"> {
-  /** The class of pools. */
+  /**
+   * The class of pools. The usual way is `connect(url)`. Use `Pool` for code or a library that is written for `pg`.
+   */
   Pool: typeof Pool;
-  /** The class of clients. */
+  /**
+   * The class of clients. The usual way is `connect(url)`. Use `Client` for code or a library that is written for
+   * `pg`.
+   */
   Client: typeof OwnClient;
   /** As without pg-native. TypeORM would otherwise prefer that driver, and bypass holdfast. */
   native: null;
@@ -109,6 +125,8 @@ export declare namespace pg {
  * Returns the module with a default for the field `holdfast`, for libraries that drop unknown fields of a
  * configuration: `new Sequelize(url, { dialectModule: withHoldfast({ replicas }) })`. Given a holdfast client or a
  * session, all pools and clients of the module run over that one.
+ *
+ * The usual way is `connect(url)`. Use `withHoldfast` for a library that takes the whole module `pg`.
  */
 export function withHoldfast(holdfast: Config.HoldfastConfig | Holdfast | Session): PgModule {
   const argumentsOf = (given: unknown, options: unknown): [Holdfast, object] => {

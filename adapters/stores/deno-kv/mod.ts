@@ -7,7 +7,7 @@
  * const store = denoKvStore();
  * ```
  *
- * Create `db` with `createHoldfast({ …, store })`, and put this at the top level of the program:
+ * Create `db` with `connect(url, { store })`, and put this at the top level of the program:
  *
  * ```ts
  * // Before Deno.serve: Deno Deploy finds crons at the top level, and only there.

@@ -2,13 +2,11 @@
  * `holdfast/alerts`: sinks that deliver alerts to the console or to a webhook.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
  * import { toConsole, webhook } from "holdfast/alerts";
- * import { postgres } from "holdfast/postgres";
+ * import { connect } from "holdfast/postgres";
  *
  * const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"; // from your environment
- * const db = createHoldfast({
- *   endpoints: [{ id: "a", connector: postgres("postgres://app@db-a/shop") }],
+ * const db = connect("postgres://app@db-a/shop", {
  *   alerts: { deliver: [toConsole(), webhook("https://hooks.example.com/db", { secret })] },
  * });
  * ```

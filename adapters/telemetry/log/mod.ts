@@ -2,12 +2,10 @@
  * `holdfast/log`: writes a client's events as structured JSON log lines.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
  * import { toLog } from "holdfast/log";
- * import { postgres } from "holdfast/postgres";
+ * import { connect } from "holdfast/postgres";
  *
- * const db = createHoldfast({
- *   endpoints: [{ id: "a", role: "primary", connector: postgres("postgres://app:secret@db-a/shop") }],
+ * const db = connect("postgres://app:secret@db-a/shop", {
  *   observer: toLog({ level: "warn" }),
  * });
  * ```

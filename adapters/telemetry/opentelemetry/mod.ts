@@ -2,12 +2,10 @@
  * `holdfast/opentelemetry`: spans and metrics that follow OpenTelemetry's semantic conventions for database clients.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
  * import { meterPools, toOpenTelemetry } from "holdfast/opentelemetry";
- * import { postgres } from "holdfast/postgres";
+ * import { connect } from "holdfast/postgres";
  *
- * const db = createHoldfast({
- *   endpoints: [{ id: "a", role: "primary", connector: postgres("postgres://app:secret@db-a/shop") }],
+ * const db = connect("postgres://app:secret@db-a/shop", {
  *   tracer: toOpenTelemetry({ namespace: "shop" }),
  * });
  * meterPools(db);

@@ -2,13 +2,10 @@
  * `holdfast/prometheus`: formats a client's statistics for a Prometheus scrape.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
- * import { postgres } from "holdfast/postgres";
+ * import { connect } from "holdfast/postgres";
  * import { PROMETHEUS_TYPE, prometheusText } from "holdfast/prometheus";
  *
- * const db = createHoldfast({
- *   endpoints: [{ id: "a", role: "primary", connector: postgres("postgres://app:secret@db-a/shop") }],
- * });
+ * const db = connect("postgres://app:secret@db-a/shop");
  * const response = new Response(prometheusText(db.stats()), {
  *   headers: { "content-type": PROMETHEUS_TYPE },
  * });

@@ -57,17 +57,15 @@ export const DEFAULT_CONNECTIONS = 5;
  *
  * @example
  * ```ts
- * import { DurableObject } from "cloudflare:workers";
- * import { type OnCloudflare, onCloudflare, pooled } from "holdfast/cloudflare";
- * import { postgres } from "holdfast/postgres";
+ * import { DurableObject, env } from "cloudflare:workers";
+ * import { pooled, poolObject } from "holdfast/cloudflare";
+ * import { connect, postgres } from "holdfast/postgres";
  *
- * const holdfast: OnCloudflare<Env> = onCloudflare((env) => ({
- *   endpoints: [
- *     { id: "main", connector: pooled(postgres(env.DATABASE_URL), { by: env.POOL, locationHint: "weur" }) },
- *   ],
- * }));
+ * const db = connect(
+ *   pooled(postgres(env.DATABASE_URL), { by: env.POOL, endpoint: "shop", locationHint: "weur" }),
+ * );
  *
- * export class HoldfastPool extends holdfast.pool(DurableObject) {}
+ * export class HoldfastPool extends poolObject(db, DurableObject) {}
  * ```
  */
 export function pooled(connector: Connector, options: PooledOptions): PooledConnector {
