@@ -18,6 +18,7 @@ import {
 import { defaultOf, prose, table } from "./markdown.ts";
 import { type Member, membersOf } from "./members.ts";
 import { optionGroups } from "./options.ts";
+import { otherWays } from "./other-ways.ts";
 
 /** The types with a section of their own: its title, and the variable by which the manual calls their methods. */
 const CLASSES: ReadonlyMap<string, readonly [title: string, variable: string]> = new Map([
@@ -29,19 +30,39 @@ const CLASSES: ReadonlyMap<string, readonly [title: string, variable: string]> =
   ["SqlTag", ["The sql tag", "sql"]],
 ]);
 
-const FUNCTIONS: readonly (readonly [specifier: string, file: string, names: readonly string[]])[] =
-  [
-    ["holdfast/postgres", "adapters/connectors/postgres/mod.ts", ["connect", "postgres"]],
-    ["holdfast", "mod.ts", [
-      "createHoldfast",
-      "lazySql",
-      "sessionPerRequest",
-      "sessionMiddleware",
-      "isHoldfastError",
-      "tokenTableSql",
-    ]],
-    ["holdfast/copy", "adapters/integrations/copy/mod.ts", ["copyFrom", "copyTo"]],
-  ];
+type Exports = readonly [specifier: string, file: string, names: readonly string[]];
+
+const FUNCTIONS: readonly Exports[] = [
+  ["holdfast/postgres", "adapters/connectors/postgres/mod.ts", ["connect", "postgres"]],
+  ["holdfast", "mod.ts", [
+    "lazySql",
+    "sessionPerRequest",
+    "sessionMiddleware",
+    "isHoldfastError",
+    "tokenTableSql",
+  ]],
+  ["holdfast/copy", "adapters/integrations/copy/mod.ts", ["copyFrom", "copyTo"]],
+];
+
+/** What the table of the other ways links to. */
+const LESS_USED: readonly Exports[] = [
+  ["holdfast", "mod.ts", ["createHoldfast", "createHoldfastOn", "AvailabilitySystemBuilder"]],
+  ["holdfast/core", "src/entries/core.ts", ["createHoldfast"]],
+  ["holdfast/cloudflare", "adapters/integrations/cloudflare/mod.ts", ["onCloudflare"]],
+  ["holdfast/hono-middleware", "adapters/apps/http/middleware.ts", ["holdfastMiddleware"]],
+  ["holdfast/postgres-js", "adapters/connectors/postgres-js/mod.ts", ["postgresJs"]],
+  ["holdfast/remote", "adapters/connectors/remote/mod.ts", ["remote"]],
+];
+
+/** Types without a table of their members. An example shows what an application needs of them. */
+const UNDESCRIBED: ReadonlySet<string> = new Set([
+  "AvailabilitySystemBuilder",
+  "CapabilityOf",
+  "OnCloudflare",
+  "RemoteConnector",
+  "Runtime",
+  "SessionEnv",
+]);
 
 /** Interfaces that adapters implement. An application only passes their values on, as these pages show. */
 const ON_OTHER_PAGES: readonly (readonly [string, string])[] = [
@@ -79,33 +100,32 @@ class ApiPage {
     const classes = [...CLASSES].flatMap(([name, [title, variable]]) =>
       this.#class(name, title, variable)
     );
-    const functions = this.#functions();
+    const functions = this.#functions("Functions", FUNCTIONS);
+    const lessUsed = this.#functions("The other ways in detail", LESS_USED);
     for (const { source, code } of optionGroups().flatMap(({ options }) => options)) {
       this.#linksIn(source, code);
     }
     const presets = ["RetryPresets", "TimeoutPresets", "ExecutionPresets"];
     return [
+      ...otherWays(),
       ...functions,
       ...classes,
+      ...lessUsed,
       ...this.#section("Options and other types", presets),
       ...types,
     ].join("\n\n");
   }
 
-  #functions(): string[] {
-    const parts = ["## Functions"];
-    for (const [specifier, file, names] of FUNCTIONS) {
+  #functions(title: string, entries: readonly Exports[]): string[] {
+    const parts = [`## ${title}`];
+    for (const [specifier, file, names] of entries) {
       for (const name of names) {
         const all = lookUp(sourceOf(file), name);
-        parts.push(`### ${name}`, `From \`${specifier}\`.`);
+        const heading = parts.includes(`### ${name}`) ? `${name} of ${specifier}` : name;
+        parts.push(`### ${heading}`, `From \`${specifier}\`.`);
         // The last of several declarations is the implementation of the overloads.
         for (const { source, node, doc } of all.length > 1 ? all.slice(0, -1) : all) {
-          const end = node.type === "FunctionDeclaration" && node.body ? node.body.start : node.end;
-          const code = codeOf(source, { start: node.start, end }).replace(
-            /^(?:async )?function /,
-            "",
-          );
-          parts.push(...this.#signature(source, code, doc));
+          parts.push(...this.#signature(source, headOf(source, node), doc));
         }
       }
     }
@@ -121,7 +141,7 @@ class ApiPage {
     return [`## ${title}`, `\`${name}\`: ${prose(doc.text)}`, ...members];
   }
 
-  #signature(source: Source, code: string, { text, tags }: Doc): string[] {
+  #signature(source: Source, code: string, { text, tags, examples }: Doc): string[] {
     const notes = tags.flatMap(({ name, value }) => {
       if (name === "param") return [value.replace(/^\w+/, "`$&`:")];
       if (name === "returns") return [`Returns ${value}`];
@@ -135,7 +155,12 @@ class ApiPage {
     const links = this.#linksIn(source, code);
     if (links.length > 0) notes.push(`Types: ${links.join(", ")}`);
     const signature = shortened(code).replace(" = NO_OPTIONS", " = {}");
-    return [`\`${signature}\``, prose(text), notes.map((note) => `- ${prose(note)}`).join("\n")];
+    return [
+      `\`${signature}\``,
+      prose(text),
+      ...examples,
+      notes.map((note) => `- ${prose(note)}`).join("\n"),
+    ];
   }
 
   /** Describes the named types, and all others that were linked to and have no description yet. */
@@ -207,7 +232,7 @@ class ApiPage {
   #linksIn(source: Source, code: string): string[] {
     return [...new Set(code.match(/(?<!")\b[A-Z]\w+/g))].flatMap((name) => {
       const [declaration] = lookUp(source, name);
-      if (declaration === undefined) return [];
+      if (declaration === undefined || UNDESCRIBED.has(name)) return [];
       if (!this.#links.has(name)) {
         this.#links.set(name, anchorOf(name));
         this.#pending.push(declaration);
@@ -215,6 +240,17 @@ class ApiPage {
       return [`[${name}](${this.#links.get(name)})`];
     });
   }
+}
+
+/** A function or a class without its body. */
+function headOf(source: Source, node: ESTree.Node): string {
+  const body = node.type === "FunctionDeclaration" || node.type === "ClassDeclaration"
+    ? node.body
+    : undefined;
+  return codeOf(source, { start: node.start, end: body?.start ?? node.end }).replace(
+    /^(?:async )?function /,
+    "",
+  );
 }
 
 function shortened(code: string): string {

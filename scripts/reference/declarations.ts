@@ -21,6 +21,8 @@ export interface Source {
 export interface Doc {
   readonly text: string;
   readonly tags: readonly { readonly name: string; readonly value: string }[];
+  /** The code blocks that are whole programs, with their fences. The tests of the manual run them. */
+  readonly examples: readonly string[];
 }
 
 /** A class, an interface, a type alias, or one overload of a function. */
@@ -30,6 +32,8 @@ export interface Declaration {
   readonly node: ESTree.Node;
   readonly doc: Doc;
 }
+
+const CODE_BLOCK = /```[^]*?```/g;
 
 const sources = new Map<string, Source>();
 
@@ -73,12 +77,13 @@ export function exported(name: string, entry = "mod.ts"): Declaration {
 /** The doc comment right before a node; empty if there is none. */
 export function docOf({ text }: Source, { start }: { readonly start: number }): Doc {
   const before = text.slice(0, start).trimEnd().replace(/\|$/, "").trimEnd();
-  if (!before.endsWith("*/")) return { text: "", tags: [] };
+  if (!before.endsWith("*/")) return { text: "", tags: [], examples: [] };
   const comment = before.slice(before.lastIndexOf("/**") + 3, -2)
-    .replaceAll(/^ *\* ?/gm, "").replaceAll(/```[^]*?```/g, "");
-  const [prose = "", ...tags] = comment.split(/\s@(?=[a-z]+\s)/);
+    .replaceAll(/^ *\* ?/gm, "");
+  const [prose = "", ...tags] = comment.replaceAll(CODE_BLOCK, "").split(/\s@(?=[a-z]+\s)/);
   return {
     text: prose.trim(),
+    examples: comment.match(CODE_BLOCK)?.filter((code) => code.includes('from "holdfast')) ?? [],
     tags: tags.map(oneLine).map((tag) => ({
       name: tag.replace(/ .*/, ""),
       value: tag.replace(/^\w+/, "").trim(),

@@ -62,7 +62,7 @@ describe.each(["docs/api.md", "docs/options.md"])("%s", (file) => {
     const undescribed = tables.flatMap((table) => {
       const [head = "", , ...rows] = table.trimEnd().split("\n");
       // The generator omits a column that is empty in every row.
-      const hasColumn = /(?:Description|Meaning) \|$/.test(head);
+      const hasColumn = /(?:Description|Meaning|The usual way) \|$/.test(head);
       return rows.filter((row) => !hasColumn || /\| +\|$/.test(row));
     });
     expect(undescribed.filter((row) => !/^\| `\w+` \| `"\w+"` \|/.test(row))).toEqual([]);

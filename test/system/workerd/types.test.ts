@@ -139,7 +139,7 @@ describe("holdfast/cloudflare with wrangler's generated types", () => {
     "adapters/integrations/cloudflare/mod.ts",
   );
   // The files of docs/workers.md import each other: test/package/docs/workers-page.test.ts checks them together.
-  const pages = ["docs/sharing.md", "docs/http-api.md"];
+  const pages = ["docs/sharing.md", "docs/http-api.md", "docs/api.md"];
   const told = pages.flatMap((page) => blocksIn(page).filter(isWorker));
   const examples = [...(own === undefined ? [] : [own]), ...told];
   if (examples.length < 3) throw new Error("The entry and each of the pages have a Worker");
