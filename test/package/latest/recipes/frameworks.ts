@@ -27,7 +27,7 @@ const hono: Recipe = {
     ...wrapped(
       "Hono",
       "./db.ts",
-      `${importOf("holdfast/hono-middleware")}
+      `import { sessionMiddleware } from "holdfast";
       import { serve } from "@hono/node-server";
       import { Hono } from "hono";
       import { add, list } from "./users.ts";
