@@ -160,6 +160,15 @@ describe.skipIf(missing)(`escaped parameters ${missing ?? ""}`, () => {
     );
   });
 
+  test("limit and offset take a bigint or a number, but no string", async () => {
+    const connection = await ground.connect();
+    const text = "select 'a' as s union select 'b' order by s limit ? offset ?";
+    for (const params of [[1, 1], [1n, 1n], [2n ** 63n - 1n, 1n]]) {
+      expect((await connection.run(text, params, RUN)).rows).toEqual([{ s: "b" }]);
+    }
+    await expect(connection.run(text, ["1", "1"], RUN)).rejects.toMatchObject({ code: "1064" });
+  });
+
   test("bytes, numbers, bigints, booleans, dates, null and objects keep their values", async () => {
     const connection = await ground.connect();
     await fc.assert(

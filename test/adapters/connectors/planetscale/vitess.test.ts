@@ -282,6 +282,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
           new Class({ url, password: "overridden", cast: (_, value) => `<${value}>` }),
         );
         expect((await byUrl.query("select ? as s", ["a"])).rows).toEqual([{ s: "<a>" }]);
+        expect((await byUrl.query("select 1 limit ?", [0n])).rows).toEqual([]);
         await using byHost = connect(
           new Class({
             host: "branch.invalid",
