@@ -134,6 +134,19 @@ const Call = async ({ call }) => <p>{await call(db).catch(() => "failed in " + (
 
 export default () => <main>{calls.map((call, key) => <Suspense key={key}><Call call={call} /></Suspense>)}<Cached /></main>;`;
 
+/** `generateStaticParams` and the page share a cached function, which queries over TCP and HTTP. */
+const STATIC_PARAMS = `import { scenarios } from "../../../clients";
+
+const clients = ["postgres", "neon", "planetscale"].map((name) => scenarios[name].open());
+
+async function notes() {
+  "use cache";
+  return await Promise.all(clients.map(async (db) => (await db.query("select body from notes")).rows[0].body));
+}
+export const generateStaticParams = async () => (await notes()).map((body) => ({ body }));
+
+export default async ({ params }) => <p>{(await params).body + ": " + await notes()}</p>;`;
+
 const ENTRIES = Object.entries(SCENARIOS).map(([name, [client, calls]]) =>
   `"${name}": { open: () => ${client}, calls: [${calls}] }`
 );
@@ -147,5 +160,6 @@ export const CACHE_COMPONENTS_FILES: Readonly<Record<string, string>> = {
   "clients.js": `${CLIENTS}\nexport const scenarios = { ${ENTRIES.join(",\n")} };`,
   "app/layout.jsx": "export default ({ children }) => <html><body>{children}</body></html>;",
   "app/unreachable/page.jsx": UNREACHABLE,
+  "app/notes/[body]/page.jsx": STATIC_PARAMS,
   ...Object.fromEntries(SCENARIO_NAMES.map((name) => [`app/${name}/page.jsx`, pageOf(name)])),
 };

@@ -70,6 +70,11 @@ describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => 
     ]);
   });
 
+  test("generateStaticParams can call a cached function that queries", async () => {
+    const page = await (await fetch(`${url}notes/built`)).text();
+    expect(page).toContain("<p>built: built,built,built</p>");
+  });
+
   test("the error of an open circuit does not become a part of the build", async () => {
     const page = await (await fetch(`${url}unreachable`)).text();
     expect(page.match(/(?<=<p>)[^<]*/g)).toEqual(Array(6).fill("failed in a request"));
