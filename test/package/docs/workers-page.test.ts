@@ -48,6 +48,10 @@ const SUPPORT_FILES = {
     compatibility_date: COMPATIBILITY_DATE,
     compatibility_flags: ["nodejs_compat"],
     workflows: [{ name: "reminder", binding: "REMINDER", class_name: "Repeated" }],
+    queues: {
+      producers: [{ queue: "jobs", binding: "JOBS" }],
+      consumers: [{ queue: "jobs", max_batch_size: 1 }],
+    },
     durable_objects: { bindings: [{ name: "HOLDFAST", class_name: "HoldfastCoordinator" }] },
     migrations: [{ tag: "v1", new_sqlite_classes: ["HoldfastCoordinator"] }],
     hyperdrive: [["PRIMARY", "db-a"], ["REPLICA", "db-b"]].map(([binding, host]) => (
@@ -55,26 +59,40 @@ const SUPPORT_FILES = {
     )),
   }),
   "src/workflow.js": `
+    import { sessionPerRequest } from "holdfast";
+    import { db } from "./db";
     import { Reminder } from "./reminder";
     export { HoldfastCoordinator } from "./worker";
     const failed = new Set();
     export class Repeated extends Reminder {
-      run(event, step) {
+      async run(event, step) {
         const failOnce = (name, work) => step.do(name, { retries: { limit: 1, delay: 1 } }, async () => {
           const value = await work();
           if (failed.has(name)) return value;
           failed.add(name);
           throw new Error("after the write");
         });
-        return super.run(event, { do: failOnce, sleep: (name, time) => step.sleep(name, time) });
+        await super.run(event, { do: failOnce });
+        await step.sleep("wait", "1 second");
+        await failOnce("mark", async () => {
+          await db.query("update notes set text = 'overdue' where text = 'call back'");
+        });
       }
     }
-    export default {
-      async fetch(request, { REMINDER }) {
+    export default sessionPerRequest(db, {
+      async fetch(request, { REMINDER, JOBS }) {
+        if (request.url.endsWith("/send")) return await JOBS.send("queued").then(() => new Response());
         const instance = await (request.url.endsWith("/start") ? REMINDER.create({ id: "a" }) : REMINDER.get("a"));
         return Response.json(await instance.status());
       },
-    };`,
+      async queue({ messages: [message] }) {
+        await db.tokens.prepare();
+        const options = { ${commandsIn(PAGE, /^idempotencyKey/)[0]} };
+        await db.query("insert into notes (text) values ($1)", [message.body], options);
+        if (message.attempts === 1) message.retry();
+        else await db.query("update notes set text = 'repeated' where text = $1", [message.body]);
+      },
+    });`,
   "src/excerpts.js": `
     import { durableObject } from "holdfast/cloudflare";
     import { notes } from "./db";
@@ -196,6 +214,16 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
     expect(JSON.parse(status)).toMatchObject({ status: "complete" });
     expect(await notesOnPrimary()).toBe(before + 1);
     expect(await cluster.primary.query("select from notes where text = 'overdue'")).toHaveLength(1);
+  });
+
+  test("a message that arrives twice adds one note", async () => {
+    const port = await freePort();
+    const line = `wrangler dev --config workflow.json --port ${port} --inspector-port 0`;
+    await using server = shell(line, project.folder);
+    await responseOf(server, `http://localhost:${port}/send`);
+    const repeated = () => cluster.primary.query("select from notes where text = 'repeated'");
+    await until(async () => (await repeated()).length > 0, { what: "the second delivery" });
+    expect(await repeated()).toHaveLength(1);
   });
 
   test("the built Worker reads from the replica, and a bookmark cookie shows the visitor's write", async () => {
