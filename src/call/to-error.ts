@@ -23,6 +23,7 @@ import { type Failure, REQUEST_LIMIT, type ServerReport } from "../model/failure
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
+import { listAdvice } from "../outcomes/list-advice.ts";
 import { poolerRefusal } from "../outcomes/pooler.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
@@ -100,8 +101,11 @@ function describeAttempt(
     where: `on endpoint "${endpoint.id}"${at}${attempt}`,
     worded: (text) =>
       outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`,
-    queryError: (facts) =>
-      new QueryError(message, failure?.code, reportOf(failure, operation), facts),
+    queryError: (facts) => {
+      const statements = operation.batch?.statements ?? [operation.statement];
+      const advice = failure ? listAdvice(failure, statements) : "";
+      return new QueryError(message + advice, failure?.code, reportOf(failure, operation), facts);
+    },
   };
 }
 

@@ -18,7 +18,8 @@ import type {
   ServerWarning,
   ValueFormat,
 } from "../../../src/model/result.ts";
-import { ARRAY_IN_LIST, listItems } from "../../shared/postgres/sql/in-lists.ts";
+import { listItems } from "../../../src/statement/list-items.ts";
+import { ARRAY_IN_LIST } from "../../shared/postgres/sql/in-lists.ts";
 import { answerOf } from "../../shared/postgres/protocol/answer.ts";
 import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 import { parameterProblem } from "../../shared/postgres/protocol/unsendable.ts";

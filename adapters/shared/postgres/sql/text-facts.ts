@@ -8,7 +8,7 @@ import { MAX_CACHED_TEXT, TextCache } from "../../../../src/model/text-cache.ts"
 import { copyDirections } from "../../../../src/statement/intent/copy.ts";
 import { changesOf } from "../../../../src/statement/session/analyse.ts";
 import type { Argument, SessionChange } from "../../../../src/statement/session/session-use.ts";
-import { listItems } from "./in-lists.ts";
+import { listItems } from "../../../../src/statement/list-items.ts";
 import { columnValues } from "./column-values.ts";
 import { bySetting, changesToParsing } from "./tracked-settings.ts";
 import { isPreparable } from "./preparable.ts";

@@ -49,6 +49,13 @@ describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {
     return db;
   }
 
+  test("a list after `in` needs parentheses, and the error says so", async () => {
+    const db = holdfast(), ids = [1, 2];
+    await expect(db.sql`select s from t where id in ${ids}`).rejects.toThrow("sql.in(ids)");
+    await expect(db.sql`select s from t where id in (${ids}) and`).rejects.not.toThrow("sql.in");
+    expect((await db.sql`select s from t where id in (${ids})`).rows).toHaveLength(2);
+  });
+
   test.each<readonly [string, readonly unknown[], string, unknown]>([
     ["# whose? it's\nselect s from t where id = ? # 'and?", [1], "replica", "one"],
     ["select `s` from `t` where s = 'it\\'s?' or id = ?", [1], "replica", "one"],

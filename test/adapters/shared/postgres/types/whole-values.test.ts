@@ -269,9 +269,12 @@ describe.skipIf(whyNoCluster())("values", () => {
       for (const type of ["text", "name", "label", "citext"]) {
         for (const items of ["($1)", "('c', /* ) */ ($1))"]) {
           await expect(db.query(`select 'a'::${type} not in ${items}`, [list])).rejects.toThrow(
-            /sql\.notIn|cardinality/,
+            /sql\.notIn/,
           );
         }
+      }
+      for (const condition of ["1 in ($1)", "1 in $1", "null::uuid not in ($1)"]) {
+        await expect(db.query(`select ${condition}`, [[1, 2]])).rejects.toThrow("sql.in(ids)");
       }
       expect(await first(db.sql`select array['a', 'b'] in (${list}, ${[]})`)).toBe(true);
       expect(await first(db.sql`select array['a', 'b'] not in (${list})`)).toBe(false);
