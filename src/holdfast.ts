@@ -7,6 +7,7 @@
 import { forCaller } from "./async/caller-stack.ts";
 import { checkHealth, type HealthQuestion } from "./client/check-health.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
+import { refuseDetached } from "./dispatch/detached-method.ts";
 import type { EventOf } from "./observability/event-bus.ts";
 import type { IsolationCommand, IsolationResult } from "./sharing/operator-isolation.ts";
 import { startBackgroundTasks, startForEndpoint } from "./client/background-tasks.ts";
@@ -115,6 +116,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().query<R>(statement, params, options);
   }
 
@@ -124,6 +126,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().execute<R>(statement, params, options);
   }
 
@@ -137,6 +140,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().stream<R>(statement, params, options);
   }
 
@@ -174,6 +178,7 @@ export class Holdfast implements AsyncDisposable {
   /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().transaction(work as never, options); // the session has the same overloads
   }
 
@@ -188,6 +193,7 @@ export class Holdfast implements AsyncDisposable {
     options?: BatchOptions,
   ): Promise<Result[]>;
   batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().batch(statements, options);
   }
 
@@ -206,6 +212,7 @@ export class Holdfast implements AsyncDisposable {
     first?: ReserveOptions | ((connection: ReservedConnection) => Promise<T>),
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.current().reserve<T>(first as never, second); // the session has the same overloads
   }
 
@@ -231,6 +238,7 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   session(options: SessionOptions = NO_OPTIONS): Session {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.#opener.open(options, true);
   }
 
@@ -247,6 +255,7 @@ export class Holdfast implements AsyncDisposable {
     work: (session: Session) => T | PromiseLike<T>,
     options: WithSessionOptions = NO_OPTIONS,
   ): Promise<T> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     if (typeof work !== "function") {
       throw new UsageError(
         "withSession() needs a function: withSession(async () => { … }, options)",
@@ -288,6 +297,7 @@ export class Holdfast implements AsyncDisposable {
     listener: NotificationListener,
     options?: ListenOptions,
   ): Promise<Subscription> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const { listenOn } = required(this.#has, "listening");
     return await forCaller(listenOn(this.#source, channel, listener, options));
@@ -300,6 +310,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** Statistics of all endpoints, from memory: no query is sent. */
   stats(): Stats {
+    if (!(this instanceof Holdfast)) refuseDetached();
     noteWatched(this.#client);
     return readStats(this.#client);
   }
@@ -309,6 +320,7 @@ export class Holdfast implements AsyncDisposable {
    * all endpoints have responded or timed out. Rejects only after `close()`.
    */
   async discover(): Promise<void> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     // The caller needs current values from now on: a process that only watches `stats()` makes no other call.
     startBackgroundTasks(this.#client);
@@ -325,6 +337,7 @@ export class Holdfast implements AsyncDisposable {
    * `ctx.waitUntil(db.tick())`. With timers (Node, Bun, Deno) you need not call it. Never rejects.
    */
   tick(): Promise<TickResult> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     if (this.#client.closed) return Promise.resolve({ nextInMs: Infinity });
     return inScope(this.#client, tick);
   }
@@ -336,6 +349,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** Adds an endpoint while the client runs. */
   addEndpoint(options: EndpointOptions): void {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const added = readAddedEndpoint(options, this.#client);
     for (const host of addEndpoint(this.#client, added)) startForEndpoint(this.#client, host);
@@ -343,6 +357,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** Removes an endpoint. It gets no new calls, and running ones may finish within `closeTimeoutMs`. */
   async removeEndpoint(id: string): Promise<void> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const hosts = allHostsOf(this.#client, id);
     if (!hasOthers(this.#client, id)) {
@@ -371,6 +386,7 @@ export class Holdfast implements AsyncDisposable {
     to: string,
     options: { readonly timeoutMs?: number } = {},
   ): Promise<FailoverReport> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
     return await forCaller(
@@ -385,6 +401,7 @@ export class Holdfast implements AsyncDisposable {
    * @throws a {@link FailoverError}, or a {@link UsageError} if no primary was declared or it is already the primary
    */
   async failback(options: { readonly timeoutMs?: number } = {}): Promise<FailoverReport> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const { failbackEndpoints, changePrimary } = required(this.#has, "failover");
     const { from, to } = failbackEndpoints(this.#client);
@@ -400,6 +417,7 @@ export class Holdfast implements AsyncDisposable {
    * harm.
    */
   async command({ type, endpoint: endpointId }: IsolationCommand): Promise<IsolationResult> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const hosts = allHostsOf(this.#client, endpointId);
     const { isolateEverywhere } = required(this.#has, "sharing");
@@ -411,12 +429,14 @@ export class Holdfast implements AsyncDisposable {
 
   /** Holds an endpoint's circuit open until `release`: this process sends it no calls. */
   isolate(id: string): void {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     for (const host of allHostsOf(this.#client, id)) isolate(this.#client, host, "isolate");
   }
 
   /** Ends the isolation of an endpoint in this process. */
   release(id: string): void {
+    if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     for (const host of allHostsOf(this.#client, id)) {
       if (this.#has.sharing === undefined) isolate(this.#client, host, "release");
@@ -442,6 +462,7 @@ export class Holdfast implements AsyncDisposable {
   /** Calls `listener` for every event. The returned function removes the listener. */
   on(type: "*", listener: (event: HoldfastEvent) => void): () => void;
   on(type: EventType | "*" | "release", listener: (event: never) => void): () => void {
+    if (!(this instanceof Holdfast)) refuseDetached();
     if (type === "release") {
       suspensionOf(this.#client)?.attach();
       return () => {};
@@ -462,11 +483,13 @@ export class Holdfast implements AsyncDisposable {
    * calls and closes the request's connections; elsewhere, inside `withSession`, it does nothing.
    */
   close(): Promise<void> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     return this.#close();
   }
 
   /** `close()` under its name in pg and postgres.js. `timeout` is in seconds, and replaces `closeTimeoutMs`. */
   async end(options?: { readonly timeout?: number | undefined }): Promise<void> {
+    if (!(this instanceof Holdfast)) refuseDetached();
     await this.#close(readEndTimeout(options));
   }
 
@@ -484,6 +507,7 @@ export class Holdfast implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
+    if (!this?.close) refuseDetached();
     return this.close();
   }
 

@@ -6,6 +6,7 @@
 
 import { forAnyCaller } from "./async/caller-stack.ts";
 import { streamingOf } from "./dispatch/capabilities.ts";
+import { refuseDetached } from "./dispatch/detached-method.ts";
 import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
@@ -82,6 +83,7 @@ export class ReservedConnection implements AsyncDisposable {
     params?: readonly unknown[],
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
     if (this.#reservation.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
       return deferStatement(this.#owner, start, { isQuiet: true }) as Promise<Result<R>>;
@@ -101,6 +103,7 @@ export class ReservedConnection implements AsyncDisposable {
     params?: readonly unknown[],
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
+    if (!this?.query) refuseDetached();
     return this.query<R>(statement, params, options);
   }
 
@@ -113,7 +116,8 @@ export class ReservedConnection implements AsyncDisposable {
     params?: readonly unknown[],
     options?: ReservedStreamOptions,
   ): AsyncIterableIterator<R> {
-    return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
+    const host = this?.transferHost ?? refuseDetached();
+    return streamingOf(host).stream<R>(host, statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
@@ -140,6 +144,7 @@ export class ReservedConnection implements AsyncDisposable {
    * PostgreSQL rolls all of them back, unless the text begins and ends transactions itself.
    */
   async script(text: string, options?: ReservedStatementOptions): Promise<Result[]> {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
     const { client } = this.#reservation;
     if (client.deferredCalls > 0) return await deferCall(client, () => this.script(text, options));
     const call = withOptions(readSql(this.#owner, text, undefined), options);
@@ -161,6 +166,7 @@ export class ReservedConnection implements AsyncDisposable {
   /** Calls `listener` for each notice of the server (`raise notice`). The returned function removes the listener. */
   on(type: "notice", listener: (notice: Notice) => void): () => void;
   on(type: "notification" | "notice", listener: (event: never) => void): () => void {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
     if (type !== "notification" && type !== "notice") {
       throw new UsageError(
         `There is no event ${
@@ -183,6 +189,7 @@ export class ReservedConnection implements AsyncDisposable {
    * listen again.
    */
   notifications(): AsyncIterableIterator<Notification> {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
     return new Notifications(this.#reservation);
   }
 
@@ -192,12 +199,14 @@ export class ReservedConnection implements AsyncDisposable {
    * A second call does nothing. Never rejects, and you need not wait for it.
    */
   release(destroy?: boolean | Error): Promise<void> {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
     const { client } = this.#reservation;
     if (client.deferredCalls > 0) return deferCall(client, () => this.release(destroy));
     return this.#reservation.release(destroy !== undefined && destroy !== false);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
+    if (!this?.release) refuseDetached();
     return this.release();
   }
 }

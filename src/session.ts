@@ -7,6 +7,7 @@
 import { withCallerStack } from "./async/caller-stack.ts";
 import type { BookmarkedCall, Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
+import { refuseDetached } from "./dispatch/detached-method.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
 import type { Reservation } from "./transactions/reservation.ts";
@@ -99,6 +100,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof Session)) refuseDetached();
     return this.#statement(statement, params, options, false);
   }
 
@@ -108,6 +110,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof Session)) refuseDetached();
     return this.#statement(statement, params, options, true);
   }
 
@@ -121,12 +124,9 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
-    return required(this.#has, "streaming").stream<R>(
-      this.transferHost,
-      statement,
-      params,
-      options,
-    );
+    if (!(this instanceof Session)) refuseDetached();
+    const streaming = required(this.#has, "streaming");
+    return streaming.stream<R>(this.transferHost, statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
@@ -184,6 +184,7 @@ export class Session implements AsyncDisposable {
     work: ((tx: Transaction) => Promise<T>) | BatchStatements,
     options: TransactionOptions = NO_OPTIONS,
   ): Promise<T | Result[]> {
+    if (!(this instanceof Session)) refuseDetached();
     if (Array.isArray(work)) return await this.batch(work, options);
     if (typeof work !== "function") {
       throw new UsageError("transaction() needs a function: transaction(async (tx) => { … })");
@@ -226,6 +227,7 @@ export class Session implements AsyncDisposable {
     statements: BatchStatements,
     options: BatchOptions = NO_OPTIONS,
   ): Promise<Result[]> {
+    if (!(this instanceof Session)) refuseDetached();
     const own = nestedAll(statements);
     if (this.#client.deferredCalls > 0) {
       return await deferCall(this.#client, () => this.batch(own, options));
@@ -268,6 +270,7 @@ export class Session implements AsyncDisposable {
     first: ReserveOptions | ((connection: ReservedConnection) => Promise<T>) = {},
     second: ReserveOptions = {},
   ): Promise<T | ReservedConnection> {
+    if (!(this instanceof Session)) refuseDetached();
     if (this.#client.deferredCalls > 0) {
       return await deferCall(this.#client, () => this.reserve<T>(first as never, second));
     }
@@ -303,12 +306,8 @@ export class Session implements AsyncDisposable {
     if (this.#client.closed) throw closedError(this.#client);
     this.#scope();
     this.#requireTenant();
-    return readTransaction(
-      this.#client,
-      this.#defaults,
-      this.#reads,
-      checkedOptions(options, keys),
-    );
+    const checked = checkedOptions(options, keys);
+    return readTransaction(this.#client, this.#defaults, this.#reads, checked);
   }
 
   /** @internal For an entry that stands in for a driver (`holdfast/pg`). */
@@ -364,6 +363,7 @@ export class Session implements AsyncDisposable {
    * @throws an {@link UnavailableError} if no primary was available in time; the writes are not affected
    */
   async bookmark(): Promise<string | undefined> {
+    if (!(this instanceof Session)) refuseDetached();
     return await this.#askBookmarks((bookmarks) => bookmarks.text());
   }
 
@@ -406,6 +406,7 @@ export class Session implements AsyncDisposable {
    * @throws an {@link UnavailableError} if no primary was available in time
    */
   async checkWrites(): Promise<"kept" | "lost" | "unknown"> {
+    if (!(this instanceof Session)) refuseDetached();
     return await this.#askBookmarks((bookmarks) => bookmarks.check()) ?? "unknown";
   }
 
@@ -415,12 +416,13 @@ export class Session implements AsyncDisposable {
    * closed.
    */
   close(): Promise<void> {
+    if (!(this instanceof Session)) refuseDetached();
     if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.close());
-    this.#closing ??= this.#source.close();
-    return this.#closing;
+    return this.#closing ??= this.#source.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
+    if (!this?.close) refuseDetached();
     return this.close();
   }
 

@@ -5,6 +5,7 @@
  */
 
 import { streamingOf } from "./dispatch/capabilities.ts";
+import { refuseDetached } from "./dispatch/detached-method.ts";
 import { runAwaitingList } from "./transactions/returned-list.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { Scope } from "./transactions/rules/savepoint-scope.ts";
@@ -46,6 +47,7 @@ export class Transaction {
     params?: readonly unknown[],
     options?: StatementOptions,
   ): Promise<Result<R>> {
+    if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
       const isQuiet = this.#open.hasSavepoints;
@@ -66,6 +68,7 @@ export class Transaction {
     params?: readonly unknown[],
     options?: StatementOptions,
   ): Promise<Result<R>> {
+    if (!this?.query) refuseDetached();
     return this.query<R>(statement, params, options);
   }
 
@@ -78,7 +81,8 @@ export class Transaction {
     params?: readonly unknown[],
     options?: TransactionStreamOptions,
   ): AsyncIterableIterator<R> {
-    return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
+    const host = this?.transferHost ?? refuseDetached();
+    return streamingOf(host).stream<R>(host, statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
@@ -112,6 +116,7 @@ export class Transaction {
    * concurrently run one after the other. Inside `work`, use the `tx` that `work` receives.
    */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+    if (!(this instanceof Transaction)) refuseDetached();
     const { client, connection } = this.#open;
     if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
     return this.#open.savepoint(

@@ -31,7 +31,7 @@ export interface DrizzleAdapterConfig {
 export function readArguments<F extends Schema, More>(
   [first, second]: DrizzleArguments<F, More>,
 ): readonly [Holdfast | Session, DrizzleAdapterConfig] {
-  const hasClient = typeof first === "object" && "client" in first;
+  const hasClient = typeof first === "object" && first !== null && "client" in first;
   const client = hasClient ? first.client : first;
   assertClientOrSession(client);
   return [client, (hasClient ? first : second) ?? {}];

@@ -12,7 +12,7 @@ import type { Session } from "../../../src/session.ts";
 import { captureContext, runInCallerContext } from "./waiting/caller.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection, type Membership, type PgQuery } from "./connection.ts";
-import { reportAddress, warnOfIgnored } from "./config/given-client.ts";
+import { reportAddress, warnOfIgnored, warnOfTransaction } from "./config/given-client.ts";
 import { sharedSource, type Source } from "./config/owned-client.ts";
 import {
   type ClientConfig,
@@ -70,6 +70,7 @@ export class Client extends ClientBase {
    */
   constructor(db: Holdfast | Session, options?: ClientOptions);
   constructor(first?: string | ClientConfig | Holdfast | Session, options: ClientOptions = {}) {
+    warnOfTransaction(first, "Client");
     const given = isHoldfast(first) ? membershipOf({ db: first, options }) : undefined;
     if (given !== undefined) warnOfIgnored(options, "Client");
     const config = isHoldfast(first) ? { ...options, ...NO_ADDRESS } : copyConfig(first);

@@ -12,7 +12,7 @@ import type { Session } from "../../../src/session.ts";
 import { clientClass, connectionOf, joinShared } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import type { ClientConnection, Membership } from "./connection.ts";
-import { reportAddress, warnOfIgnored } from "./config/given-client.ts";
+import { reportAddress, warnOfIgnored, warnOfTransaction } from "./config/given-client.ts";
 import { PoolServer, type Source } from "./config/owned-client.ts";
 import { copyConfig, isHoldfast, type PoolConfig } from "./config/resolve.ts";
 import { LOST } from "./to-pg-error.ts";
@@ -60,6 +60,7 @@ export class Pool extends pg.Pool {
     if (first instanceof pg.Pool) {
       throw new UsageError("Expected a configuration of pg or a holdfast client, not a pool");
     }
+    warnOfTransaction(first, "Pool");
     const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
     super(config);
     // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces

@@ -15,10 +15,22 @@ export const MAX_TIMEOUT_MS = 2_147_483_647;
  */
 export function assertClientOrSession(db: unknown): void {
   if (typeof db === "object" && db !== null && "reserve" in db && "transaction" in db) return;
+  if (isTransactionOrReserved(db)) {
+    throw new UsageError(
+      "Expected a holdfast client, not a transaction or a reserved connection. Pass the client, and use the ORM's " +
+        "transaction: drizzle(db).transaction(async (tx) => …) or kysely.transaction().execute(async (tx) => …)",
+    );
+  }
   throw new UsageError(
     "Expected a holdfast client, not a URL, options or a pool: " +
       'connect(url) of "holdfast/postgres" creates one',
   );
+}
+
+/** Whether it is the `tx` of `db.transaction()`, or a connection of `db.reserve()`. */
+export function isTransactionOrReserved(given: unknown): boolean {
+  return typeof given === "object" && given !== null && "statementOwner" in given &&
+    !("reserve" in given);
 }
 
 /**

@@ -7,6 +7,7 @@
 
 import type { NativeSession } from "../../../../src/entries/native-session.ts";
 import { accountOf } from "../../../shared/postgres/config/environment.ts";
+import { isTransactionOrReserved } from "../../../shared/query-builders/session.ts";
 
 const FIELDS = ["host", "port", "database", "user"] as const;
 
@@ -66,5 +67,19 @@ export function warnOfIgnored(options: object, className: "Pool" | "Client"): vo
     }. Give the address and TLS to the connector, ` +
       "and settings as postgres({ url, statementTimeoutMs, applicationName, connection: { search_path } }) " +
       "or db.withSession(work, { role, settings }).",
+  );
+}
+
+/**
+ * Warns once per class of a transaction or a reserved connection in place of the client. Does not throw, because `pg`
+ * reads it as an empty configuration, with which a program runs if PGHOST and the like are set.
+ */
+export function warnOfTransaction(given: unknown, className: "Pool" | "Client"): void {
+  if (!isTransactionOrReserved(given) || reported.has(className)) return;
+  reported.add(className);
+  // oxlint-disable-next-line no-console -- statements outside their transaction must not go unnoticed
+  console.warn(
+    `holdfast: new ${className}(tx) ignores the transaction or reserved connection: its statements run outside it, ` +
+      `on PGHOST or localhost. Write new ${className}(db), and send begin and commit on one pg client.`,
   );
 }

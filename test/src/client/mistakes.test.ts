@@ -1,0 +1,124 @@
+/** Frequent mistakes with a client, whose errors say what to write instead. */
+
+import { beforeAll, describe, expect, test, vi } from "vitest";
+import { connect } from "../../../adapters/connectors/postgres/mod.ts";
+import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { type Holdfast, sql } from "../../../mod.ts";
+import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+
+const INTERNAL = [
+  "constructor",
+  "current",
+  "runIn",
+  "scoped",
+  "requestSession",
+  "checkHealth",
+  "queryReadOnly",
+  "withoutSignal",
+  "withDefaults",
+  "bookmarkIfAvailable",
+  "planOf",
+  "begin",
+];
+
+describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
+  let db: Holdfast;
+  beforeAll(async () => {
+    const cluster = await startCluster({ replicas: 0 });
+    db = connect(cluster.primary.url());
+    await db.execute("create table t (i int, s text, u uuid, a int[])");
+    return () => db.close().then(() => cluster.stop());
+  });
+
+  test.each<[string, unknown, string | undefined]>([
+    ["i in ($1)", [4711, 2], "22P02"],
+    ["i NOT IN(?)", [], "22P02"],
+    ["u in ($1)", ["4711"], "22P02"],
+    ["i in $1", [4711], "42601"],
+    ["s in ($1)", ["4711"], undefined],
+    ["i in ($1)", new Set([4711]), undefined],
+  ])("%s with the list %j names sql.in once", async (condition, list, sqlState) => {
+    const text = `select * from t where ${condition}`, params = [list];
+    for (
+      const call of [
+        () => db.query(text, params),
+        () => db.transaction((tx) => tx.query(text, params)),
+        () => db.reserve((one) => one.query(text, params)),
+        () => db.batch([sql`select ${7}::int`, { text, params }]),
+        () => db.stream(text, params).next(),
+      ]
+    ) {
+      const error = await call().catch((thrown) => thrown);
+      expect(error).toMatchObject({ name: "QueryError", code: "QUERY", sqlState });
+      expect(error.message.match(/sql\.in\(ids\)|4711/g)).toEqual(["sql.in(ids)"]);
+    }
+  });
+
+  test.each([
+    sql`i in (${"x"})`,
+    sql`a in (${[1]}) and i = ${"x"}`,
+    sql`a in (${[1]}) and and`,
+    sql`a in (${[1]}) and missing()`,
+    sql`i = ${[1, 2]} /* in ($1) */`,
+  ])("another error does not name sql.in (%#)", async (condition) => {
+    await expect(db.sql`select * from t where ${condition}`).rejects.toThrow(/^(?!.*sql\.in)/);
+  });
+
+  test.each(Object.entries<(work: (on: object) => Promise<void>) => Promise<void>>({
+    client: (work) => work(db),
+    session: (work) => work(db.session()),
+    transaction: (work) => db.transaction(work),
+    "reserved connection": (work) => db.reserve(work),
+  }))(
+    "every public method of a %s but sql says that it needs its object",
+    (_, within) =>
+      within(async (on) => {
+        const prototype = Object.getPrototypeOf(on);
+        for (const name of Reflect.ownKeys(prototype)) {
+          const method = Reflect.getOwnPropertyDescriptor(prototype, name)?.value;
+          if (!method || name === "sql" || INTERNAL.includes(String(name))) continue;
+          for (const other of [undefined, { [name]: method }]) {
+            await expect(async () => await method.call(other, {})).rejects.toThrow(
+              "Write db.query(…)",
+            );
+          }
+        }
+      }),
+  );
+
+  test("execute still works on a wrapper that has query", () =>
+    db.transaction(async (tx) => {
+      const wrapper = { query: tx.query.bind(tx), execute: Reflect.get(tx, "execute") };
+      expect((await wrapper.execute("select 1")).rows).toHaveLength(1);
+    }));
+
+  test.each([
+    drizzle,
+    (client: never) => drizzle({ client }),
+    (one: never) => new HoldfastDialect(one),
+  ])(
+    "an ORM that gets a transaction or a reserved connection names its own transaction (%#)",
+    async (make) => {
+      const work = (given: unknown) => Promise.resolve(make(given as never));
+      await expect(db.transaction(work)).rejects.toThrow("drizzle(db).transaction(");
+      await expect(db.reserve(work)).rejects.toThrow("kysely.transaction()");
+      for (const other of ["postgres://db.invalid", null]) {
+        expect(() => work(other)).toThrow("connect(url)");
+      }
+    },
+  );
+
+  test.each([Pool, Client])(
+    "holdfast/pg warns once of a transaction, and not of a session (%#)",
+    async (Class) => {
+      using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+      await new Class(db.session()).end();
+      expect(warn).not.toHaveBeenCalled();
+      await db.transaction((tx) => new Class(tx as never).end());
+      await db.reserve((one) => new Class(one as never).end());
+      expect(warn.mock.calls).toEqual([[expect.stringContaining("run outside it")]]);
+    },
+  );
+});
