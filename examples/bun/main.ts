@@ -13,7 +13,9 @@ import { orders } from "../orders.ts";
 const { DATABASE_URLS = "", HOLDFAST_TOKEN: token = "", REDIS_URL } = process.env;
 /** One or more URLs, separated by spaces: the primary, then its replicas. */
 const urls = DATABASE_URLS.split(/\s+/).filter((url) => url !== "");
-if (urls.length === 0 || token === "") throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN");
+if (urls.length === 0 || token === "") {
+  throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN. Make a token: openssl rand -hex 32");
+}
 
 const redis = REDIS_URL === undefined ? undefined : new RedisClient(REDIS_URL);
 const db = connect(urls, {

@@ -12,7 +12,9 @@ import { orders } from "../orders.ts";
 /** One or more URLs, separated by spaces: the primary, then its replicas. */
 const urls = (Deno.env.get("DATABASE_URLS") ?? "").split(/\s+/).filter((url) => url !== "");
 const token = Deno.env.get("HOLDFAST_TOKEN") ?? "";
-if (urls.length === 0 || token === "") throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN");
+if (urls.length === 0 || token === "") {
+  throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN. Make a token: openssl rand -hex 32");
+}
 
 const db = connect(urls, { readPreference: "secondaryPreferred", store: denoKvStore() });
 

@@ -16,6 +16,12 @@ import { bearerAuth } from "hono/bearer-auth";
 import { HTTPException } from "hono/http-exception";
 import { notes } from "./schema";
 
+const WHERE = "in .dev.vars, or with `npx wrangler secret put`";
+if (!env.API_TOKEN) throw new Error(`Set API_TOKEN ${WHERE}. Make one: openssl rand -hex 32`);
+if (!env.DASHBOARD_TOKEN_HASH) {
+  throw new Error(`Set DASHBOARD_TOKEN_HASH ${WHERE}. Make one: npx holdfast token`);
+}
+
 const db = connect([env.DATABASE_URL, env.REPLICA_URL].filter(Boolean), {
   readPreference: "secondaryPreferred",
   store: durableObject(env.HOLDFAST),

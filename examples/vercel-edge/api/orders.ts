@@ -15,7 +15,9 @@ export const config = { runtime: "edge" } as const;
 
 const { DATABASE_URL = "", DATABASE_REPLICA_URL, HOLDFAST_TOKEN: token = "" } = process.env;
 const { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN } = process.env;
-if (DATABASE_URL === "" || token === "") throw new Error("Set DATABASE_URL and HOLDFAST_TOKEN");
+if (DATABASE_URL === "" || token === "") {
+  throw new Error("Set DATABASE_URL and HOLDFAST_TOKEN. Make a token: openssl rand -hex 32");
+}
 
 const db = connect(DATABASE_REPLICA_URL ? [DATABASE_URL, DATABASE_REPLICA_URL] : DATABASE_URL, {
   readPreference: "secondaryPreferred",

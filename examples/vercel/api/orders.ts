@@ -12,7 +12,9 @@ import { type Handler, orders } from "../../orders.ts";
 const { DATABASE_URLS = "", HOLDFAST_TOKEN: token = "" } = process.env;
 /** One or more URLs, separated by spaces: the primary, then its replicas. */
 const urls = DATABASE_URLS.split(/\s+/).filter((url) => url !== "");
-if (urls.length === 0 || token === "") throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN");
+if (urls.length === 0 || token === "") {
+  throw new Error("Set DATABASE_URLS and HOLDFAST_TOKEN. Make a token: openssl rand -hex 32");
+}
 
 // One client serves all requests of an instance.
 const db = connect(urls, { readPreference: "secondaryPreferred", pool: { max: 3 } });

@@ -72,6 +72,25 @@ test.each(["worker-replicas", "hono-drizzle"])("%s names the versions that are t
   expect(packagesOf(".")).toMatchObject(packagesOf(`examples/${name}`));
 });
 
+test.for(
+  [
+    ["API_TOKEN=", /Set API_TOKEN in .dev.vars.+openssl rand/],
+    ["", /Set API_TOKEN/],
+    [`API_TOKEN=${API_TOKEN}`, /Set DASHBOARD_TOKEN_HASH .+npx holdfast token/],
+  ] as const,
+)(
+  "hono-drizzle with only %j says which token to set",
+  { timeout: 300_000 },
+  async ([variables, advice]) => {
+    using project = await installPacked(Object.keys(packagesOf("examples/hono-drizzle")));
+    cpSync(join(ROOT, "examples/hono-drizzle"), project.folder, { recursive: true });
+    writeFileSync(join(project.folder, ".dev.vars"), variables);
+    const command = `wrangler dev --port ${await freePort()} --inspector-port 0 2>&1`;
+    await using server = shell(command, project.folder);
+    await expect.poll(() => server.stdout(), POLL).toMatch(advice);
+  },
+);
+
 describe.skipIf(missing)(`a copy of ${missing ?? ""}`, { timeout: 300_000 }, () => {
   // test/package/docs/standalone-workers.test.ts runs the same code with a replica.
   test("worker-replicas writes and reads without a replica", async () => {
