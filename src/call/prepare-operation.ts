@@ -5,7 +5,13 @@
  * @module
  */
 
-import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
+import {
+  AbortedError,
+  ClosedError,
+  type OptionError,
+  ParameterError,
+  UsageError,
+} from "../errors.ts";
 import type { WaitEnd } from "../async/wait.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -244,10 +250,9 @@ class CallOperation implements Operation {
 }
 
 /** The error of a new call of a closed client. */
-export function closedError({ deferredProblems }: CallClient): ClosedError | OptionError {
-  return deferredProblems
-    ? new OptionError(deferredProblems)
-    : new ClosedError("The client was closed: create another one, or close it later");
+export function closedError({ deferredError }: CallClient): ClosedError | OptionError {
+  return deferredError?.() ??
+    new ClosedError("The client was closed: create another one, or close it later");
 }
 
 /** The error of a call that was still running when `close()` ended. */

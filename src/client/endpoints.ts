@@ -102,7 +102,7 @@ export function createClientState(
     isMonitoring: false,
     runningFailover: undefined,
     sharedMonitoring: undefined,
-    deferredProblems: undefined,
+    deferredError: undefined,
     currentSession: undefined,
     checkFaults: undefined,
     afterSnapshot: undefined,

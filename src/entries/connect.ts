@@ -12,6 +12,9 @@ import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
 import type { Connector } from "../ports/connector.ts";
 import { show } from "../ports/inspector.ts";
 import { selectsReplica } from "../topology/presumed-primary.ts";
+import { resolveOptions } from "../options/resolve.ts";
+import { ALL } from "./all-capabilities.ts";
+import { connectError, type OptionNames, targetPath } from "./connect-problems.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 
 /** The second argument of `connect`: the client's options (docs/options.md). */
@@ -26,16 +29,10 @@ export type ClientOptions = Omit<HoldfastOptions, "endpoints"> & {
 };
 
 /** What differs between the entries. */
-export interface Driver {
+export interface Driver extends OptionNames {
   readonly dialect: Connector["dialect"];
-  /** The connector's options that users pass as the client's by mistake, separated by spaces. */
-  readonly connectorOptions: string;
-  /** Further mistaken options, each with its correct form. */
-  readonly misplaced?: Readonly<Record<string, string>>;
   /** What an error asks for if a target is missing. */
   readonly ifUnset?: string;
-  /** The options beside the client's that `connectorOf` reads. */
-  readonly ownOptions?: readonly string[];
   /** Makes a target's connector. `first` is that of the first target of a list, for the other targets. */
   connectorOf(target: NonNullable<unknown>, path: string, first?: Connector): Connector;
 }
@@ -48,44 +45,71 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
         "For several URLs, use connect([primary, replica])",
     );
   }
-  refuseMisplaced(driver, options);
   const { deferUrlCheck, ...others } = options;
   for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(others, name);
+  const found: OptionProblem[] = [];
+  const all = { ...others, endpoints: endpointsOf(driver, target, found) };
   try {
-    const db = createHoldfast({ ...others, endpoints: endpointsOf(driver, target) });
-    db.isScopedByDefault = true;
-    return db;
+    if (found.length === 0) {
+      const db = createHoldfast(all);
+      db.isScopedByDefault = true;
+      return db;
+    }
+    resolveOptions(all, ALL); // only for its problems
   } catch (error) {
-    if (!(error instanceof OptionError)) throw error;
-    const problems = error.problems.map((one) => withAdvice(one, target, deferUrlCheck === true));
-    if (deferUrlCheck !== true) throw new OptionError(problems);
-    // The client starts closed, so it never uses this connector. If another option is invalid, this throws again.
-    const unused: Connector = {
-      name: "none",
-      dialect: driver.dialect,
-      transport: "socket",
-      transactions: true,
-      streams: true,
-      connect: () => Promise.reject(error),
-    };
-    const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
-    const { client } = db.sessionOfTools.internals;
-    client.closed = true;
-    client.deferredProblems = problems;
-    return db;
+    found.push(...problemsOf(error));
   }
+  const problems = found.map((one) => withAdvice(one, target, deferUrlCheck === true));
+  const toError = (): OptionError => connectError(driver, target, problems);
+  if (deferUrlCheck !== true) throw toError();
+  // The client starts closed. If another option is invalid, this throws again.
+  const unused = unusedConnector(driver);
+  const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
+  const { client } = db.sessionOfTools.internals;
+  client.closed = true;
+  client.deferredError = toError;
+  return db;
 }
 
-function endpointsOf(driver: Driver, target: unknown): EndpointOptions[] {
+/** Throws any error but an `OptionError` again. */
+function problemsOf(error: unknown): readonly OptionProblem[] {
+  if (error instanceof OptionError) return error.problems;
+  throw error;
+}
+
+/** Takes the place of an invalid target, so that the other options can be checked. */
+function unusedConnector({ dialect }: Driver): Connector {
+  return {
+    name: "none",
+    dialect,
+    transport: "socket",
+    transactions: true,
+    streams: true,
+    connect: () => Promise.reject(new UsageError("The URL is invalid")),
+  };
+}
+
+/** Adds to `problems` why a target has no connector. */
+function endpointsOf(
+  driver: Driver,
+  target: unknown,
+  problems: OptionProblem[],
+): EndpointOptions[] {
   let first: Connector | undefined;
-  const connectorOf = (one: unknown, path: string): Connector => {
-    const connector = driver.connectorOf(checkTarget(driver, one, path), path, first);
-    first ??= connector;
-    return connector;
+  const connectorOf = (one: unknown, index: number): Connector => {
+    const path = targetPath(target, index);
+    try {
+      const connector = driver.connectorOf(checkTarget(driver, one, path), path, first);
+      first ??= connector;
+      return connector;
+    } catch (error) {
+      problems.push(...problemsOf(error));
+      return unusedConnector(driver);
+    }
   };
   return Array.isArray(target) && target.length > 0
-    ? target.map((one, index) => connectorOf(one, `connect([…])[${index}]`)).map(listed)
-    : [{ id: "db", connector: connectorOf(target, "connect(…)") }];
+    ? target.map(connectorOf).map(listed)
+    : [{ id: "db", connector: connectorOf(target, 0) }];
 }
 
 /** Adds the advice for a missing address. If a list has another address, the environment is there, and this is no build. */
@@ -133,27 +157,6 @@ function listed(connector: Connector, index: number, all: readonly Connector[]):
     : endpoint;
 }
 
-/** Options of other drivers that users pass by mistake, each with its correct form. */
-const MISPLACED: Readonly<Record<string, string>> = {
-  replicas: "connect([primary, replica])",
-  max: "pool: { max }",
-  min: "pool: { min }",
-  idleTimeoutMillis: "pool: { idleTimeoutMs }",
-  idle_timeout: "pool: { idleTimeoutMs }",
-  connectionTimeoutMillis: "pool: { acquireTimeoutMs }",
-  query_timeout: "execution: { timeout: { queryMs } }",
-  timeout: "execution: { timeout: { queryMs } }",
-  timeoutMs: "execution: { timeout: { queryMs } }",
-};
-
-function refuseMisplaced({ connectorOptions, misplaced }: Driver, options: object): void {
-  const forms = { ...MISPLACED, ...misplaced };
-  for (const name of connectorOptions.split(" ")) forms[name] = `connect({ url, ${name} })`;
-  const problems = Object.keys(options).filter((path) => Object.hasOwn(forms, path))
-    .map((path) => ({ path, value: "a misplaced option", allowed: forms[path] ?? "" }));
-  if (problems.length > 0) throw new OptionError(problems);
-}
-
 /** Returns the target, unless it is one of the usual mistakes. */
 function checkTarget(driver: Driver, target: unknown, path: string): NonNullable<unknown> {
   const address = driver.ifUnset ?? "a connection string";
@@ -173,7 +176,7 @@ function checkTarget(driver: Driver, target: unknown, path: string): NonNullable
     }
     return target;
   }
-  refuseOptionsInTarget(target, path);
+  refuseEndpointOptions(target, path);
   refuseWrongUrl(driver, target, path);
   return target;
 }
@@ -182,18 +185,13 @@ function invalidTarget(path: string, value: string, allowed: string): OptionErro
   return new OptionError([{ path, value, allowed }]);
 }
 
-/** Throws if the target has options of an endpoint or of the client. */
-function refuseOptionsInTarget(target: NonNullable<unknown>, path: string): void {
+/** Throws if the target has options of an endpoint. */
+function refuseEndpointOptions(target: NonNullable<unknown>, path: string): void {
   const { id, role, url, connector } = target as Record<string, unknown>;
   if (connector || url && (id || role)) {
     const allowed =
       "a URL. Use connect([primary, replica]), or createHoldfast({ endpoints: [{ id, role, connector }] })";
     throw invalidTarget(path, "an endpoint's options", allowed);
-  }
-  for (const name of ["pool", "readPreference", "store"]) {
-    if (url && Reflect.get(target, name)) {
-      throw invalidTarget(path, "a misplaced option", `connect(url, { ${name} })`);
-    }
   }
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { OptionProblem } from "../errors.ts";
+import type { OptionError } from "../errors.ts";
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import type { CancelSet } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
@@ -69,7 +69,7 @@ export interface ObservabilityClient {
   /** The client was closed: no new call begins. */
   closed: boolean;
   /** With `deferUrlCheck`: why the client has been closed from the start. */
-  deferredProblems: readonly OptionProblem[] | undefined;
+  deferredError: (() => OptionError) | undefined;
   /** The close timeout is over: what still waited was cancelled. */
   over: boolean;
   /** The waits outside the pools, which closing cancels. */

@@ -31,6 +31,9 @@ export type Rules<T = Record<string, unknown>> = Readonly<Record<keyof T, Rule |
 
 const UNITS = { ms: "milliseconds", ratio: "a ratio", factor: "a number", count: "a whole number" };
 
+/** The `value` of the problem of an unknown key. */
+export const UNKNOWN_OPTION = "an unknown option";
+
 /** Reads options and collects their problems. */
 export class Inspector {
   readonly problems: OptionProblem[] = [];
@@ -70,7 +73,7 @@ export class Inspector {
     for (const key of Object.keys(value)) {
       if (known.includes(key)) continue;
       // The value of an unknown option may be anything, a password too.
-      this.add(at(path, key), "an unknown option", `one of ${known.join(", ")}`);
+      this.add(at(path, key), UNKNOWN_OPTION, `one of ${known.join(", ")}`);
     }
   }
 

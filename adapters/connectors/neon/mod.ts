@@ -31,7 +31,7 @@ import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw
 import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
-import { type NeonOptions, type NeonTarget, readOptions } from "./options.ts";
+import { type NeonOptions, type NeonTarget, OPTION_TYPES, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 
@@ -58,8 +58,7 @@ export function connect(
 
 const DRIVER: Driver = {
   dialect: "postgres",
-  connectorOptions:
-    "password authToken sqlUrl webSocketUrl webSocket fetch types timestamp scalesToZero",
+  connectorOptions: OPTION_TYPES,
   connectorOf: (one) =>
     isConnector(one) ? one : neon(one instanceof URL ? one.href : one as NeonOptions),
 };

@@ -115,7 +115,7 @@ export interface NeonTarget {
   readonly types: PgTypes | undefined;
 }
 
-const OPTION_TYPES: Rules<NeonOptions> = {
+export const OPTION_TYPES: Rules<NeonOptions> = {
   url: "string",
   password: "string function",
   authToken: "string function",

@@ -25,6 +25,7 @@ import type {
 } from "../../../src/ports/connector.ts";
 import { PlanetscaleConnection } from "./connection.ts";
 import {
+  OPTION_TYPES,
   type PlanetscaleClient,
   type PlanetscaleOptions,
   type PlanetscaleTarget,
@@ -61,7 +62,7 @@ export function connect(
 
 const DRIVER: Driver = {
   dialect: "mysql",
-  connectorOptions: "host username password target fetch cast",
+  connectorOptions: OPTION_TYPES,
   connectorOf(one, _path, first) {
     if (isConnector(one)) return one;
     const { target, problems } = readOptions(one instanceof URL ? one.href : one);

@@ -82,7 +82,7 @@ export interface PlanetscaleTarget {
   readonly format: Format | undefined;
 }
 
-const OPTION_TYPES: Rules<PlanetscaleOptions> = {
+export const OPTION_TYPES: Rules<PlanetscaleOptions> = {
   url: "string",
   host: "string",
   username: "string",

@@ -14,7 +14,7 @@ import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Connector } from "../../../src/ports/connector.ts";
 import { type HyperdriveBinding, isBinding } from "../../shared/postgres/config/hyperdrive.ts";
-import type { PostgresOptions } from "../../shared/postgres/config/options.ts";
+import { KINDS, type PostgresOptions } from "../../shared/postgres/config/options.ts";
 import { postgres } from "./postgres.ts";
 
 /** Where a database is: a connection string, a Hyperdrive binding, the options of `postgres()`, or any connector. */
@@ -55,7 +55,7 @@ export function connect(
 ): Holdfast {
   const driver: Driver = {
     dialect: "postgres",
-    connectorOptions: "tls password prepare types timestamp transform",
+    connectorOptions: KINDS,
     misplaced: {
       statement_timeout: "connect({ url, statementTimeoutMs })",
       ssl: "connect({ url, tls }) or sslmode in the URL",

@@ -50,7 +50,12 @@ const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
 /** `pg` has read the configuration, so a bundle needs none of the driver's parsers of URLs and options. */
 const DRIVER: Driver = {
   dialect: "postgres",
-  connectorOptions: "",
+  connectorOptions: {},
+  ownOptions: ["replicas", "prepare", "redactErrors", "cached", "scalesToZero"],
+  writtenPath(option, index) {
+    if (index === undefined) return `holdfast.${option === "endpoints" ? "replicas" : option}`;
+    return index === 0 ? option : `holdfast.replicas[${index - 1}].${option}`;
+  },
   connectorOf: (connector) => connector as Connector,
 };
 
@@ -94,16 +99,14 @@ function create(current: () => Server, countClients?: () => number): Owned {
   const connectors = logins.map(({ connector }) => connector);
   const connectionMs = toMs(config.connectionTimeoutMillis) ||
     (replicas.length > 0 ? 0 : CONNECT_MS);
-  const db = withinField(() =>
-    connectWith(DRIVER, replicas.length > 0 ? connectors : connectors[0], {
-      ...options,
-      pool: { ...lifetimesOf(config), ...options.pool },
-      execution: {
-        ...options.execution,
-        timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
-      },
-    })
-  );
+  const db = connectWith(DRIVER, replicas.length > 0 ? connectors : connectors[0], {
+    ...options,
+    pool: { ...lifetimesOf(config), ...options.pool },
+    execution: {
+      ...options.execution,
+      timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
+    },
+  });
   const written = entryOf(
     writes,
     `${host}:${port}/${database}`,
@@ -123,22 +126,6 @@ function create(current: () => Server, countClients?: () => number): Owned {
       await Promise.all([close(db), ...logins.map((login) => login.close())]);
     },
   };
-}
-
-/** Makes the error for an unknown option list the options of the field `holdfast`. */
-function withinField(open: () => Holdfast): Holdfast {
-  try {
-    return open();
-  } catch (error) {
-    if (!(error instanceof OptionError)) throw error;
-    const own = "one of replicas, prepare, redactErrors, cached, scalesToZero,";
-    throw new OptionError(
-      error.problems.map((one) => ({
-        ...one,
-        allowed: one.allowed.replace(/^one of endpoints,/, own),
-      })),
-    );
-  }
 }
 
 /** The connections outlive the pool's clients, so the pool's limits have to apply to them as well. */

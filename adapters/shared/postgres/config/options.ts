@@ -196,7 +196,7 @@ export interface LoginQuery {
   answered(answer: Answer | Failure, elapsedMs: number): void;
 }
 
-const KINDS: Rules<PostgresOptions> = {
+export const KINDS: Rules<PostgresOptions> = {
   url: "string",
   connectionString: "string",
   directUrl: "string",

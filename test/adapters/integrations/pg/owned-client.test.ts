@@ -59,7 +59,7 @@ describe.skipIf(whyNoCluster())("holdfast/pg with a configuration", () => {
   );
 
   test("the error for an unknown option names replicas", async () => {
-    const wrong = { ...config(), holdfast: { replica: [] } } as pg.PoolConfig;
+    const wrong = { ...config(), holdfast: { standbys: [] } } as pg.PoolConfig;
     await expect(new pg.Pool(wrong).query("select")).rejects.toThrow("one of replicas,");
   });
 
