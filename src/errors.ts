@@ -72,7 +72,7 @@ export function findHoldfastError(thrown: unknown): AnyHoldfastError | undefined
 
 /** One invalid option. */
 export interface OptionProblem {
-  /** The option's path, such as `endpoints[1].weight`. */
+  /** The option's path, such as `endpoints[1].weight`. For `connect`, the message has the path as you wrote it. */
   readonly path: string;
   /** The invalid value as text, without secrets. */
   readonly value: string;

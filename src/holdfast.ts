@@ -6,6 +6,7 @@
 
 import { forCaller } from "./async/caller-stack.ts";
 import { checkHealth, type HealthQuestion } from "./client/check-health.ts";
+import { addListener } from "./dispatch/add-listener.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { refuseDetached } from "./dispatch/detached-method.ts";
 import type { EventOf } from "./observability/event-bus.ts";
@@ -21,33 +22,29 @@ import type { FailoverReport } from "./failover/failover-report.ts";
 import { tick, type TickResult } from "./client/tick.ts";
 import { readStats } from "./client/statistics.ts";
 import type { Stats } from "./client/stats-types.ts";
-import { suspensionOf } from "./client/suspension.ts";
 import { noteWatched, readEndTimeout } from "./client/usage.ts";
 import { closedError } from "./call/prepare-operation.ts";
 import { UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
-import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
+import type { EventType, HoldfastEvent } from "./model/event.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
 import {
   type BatchOptions,
-  checkListener,
   NO_OPTIONS,
   type QueryOptions,
   type SessionOptions,
   type TransactionOptions,
 } from "./options/call.ts";
 import { readAddedEndpoint } from "./options/endpoints.ts";
-import { show } from "./ports/inspector.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
 import type { WithSessionOptions } from "./options/cookie-jar.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { deferCall } from "./sessions/deferred-call.ts";
 import { Session } from "./session.ts";
-import type { BatchResults, BatchStatements, Sql } from "./options/statement.ts";
-import { outward } from "./client/host-events.ts";
-import type { Observer } from "./ports/observer.ts";
+import type { BatchResults, BatchStatements } from "./options/batch.ts";
+import type { Sql } from "./options/statement.ts";
 import { allHostsOf } from "./dispatch/find-endpoint.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
@@ -230,11 +227,8 @@ export class Holdfast implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { connect } from "holdfast/postgres";
-   *
-   * const db = connect("postgres://app:secret@db-a/shop");
    * const tokyo = db.session({ settings: { timezone: "Asia/Tokyo" } });
-   * console.log((await tokyo.query("show timezone")).rows); // → [ { TimeZone: 'Asia/Tokyo' } ]
+   * await tokyo.query("select now()::text");
    * ```
    */
   session(options: SessionOptions = NO_OPTIONS): Session {
@@ -389,9 +383,7 @@ export class Holdfast implements AsyncDisposable {
     if (!(this instanceof Holdfast)) refuseDetached();
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
-    return await forCaller(
-      changePrimary(this.#client, from, to, options ?? {}),
-    );
+    return await forCaller(changePrimary(this.#client, from, to, options ?? {}));
   }
 
   /**
@@ -463,16 +455,7 @@ export class Holdfast implements AsyncDisposable {
   on(type: "*", listener: (event: HoldfastEvent) => void): () => void;
   on(type: EventType | "*" | "release", listener: (event: never) => void): () => void {
     if (!(this instanceof Holdfast)) refuseDetached();
-    if (type === "release") {
-      suspensionOf(this.#client)?.attach();
-      return () => {};
-    }
-    if (type !== "*" && !EVENT_TYPES.includes(type)) {
-      const known = ["*", ...EVENT_TYPES].join(", ");
-      throw new UsageError(`There is no event ${show(type)}; events: ${known}`);
-    }
-    checkListener(type, listener);
-    return this.#client.bus.listen(type, outward(this.#client, listener as Observer)); // it only gets its type
+    return addListener(this.#client, type, listener);
   }
 
   /**
@@ -507,7 +490,6 @@ export class Holdfast implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    if (!this?.close) refuseDetached();
     return this.close();
   }
 

@@ -206,7 +206,6 @@ export class ReservedConnection implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    if (!this?.release) refuseDetached();
     return this.release();
   }
 }

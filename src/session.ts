@@ -21,7 +21,6 @@ import type { Dialect } from "./model/statement.ts";
 import {
   type BatchOptions,
   checkedOptions,
-  driverOptions,
   NO_OPTIONS,
   type QueryOptions,
   type SessionTerms,
@@ -33,14 +32,8 @@ import type { ReservedConnection } from "./reserved.ts";
 import { reserveTerms } from "./dispatch/reserving.ts";
 import { send, sendBatch, sendTransaction } from "./dispatch/sending.ts";
 import { SessionReads } from "./dispatch/session-reads.ts";
-import {
-  type BatchResults,
-  type BatchStatements,
-  nestedAll,
-  readBatch,
-  readSql,
-  type Sql,
-} from "./options/statement.ts";
+import { type BatchResults, type BatchStatements, readBatch } from "./options/batch.ts";
+import { nestedAll, readSql, type Sql } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
 import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
@@ -48,7 +41,7 @@ import { type Plan, planFor } from "./statement/statement-cache.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
 import { readStatement } from "./dispatch/statement-call.ts";
-import { type MarkedTransaction, readTransaction } from "./dispatch/transaction-call.ts";
+import { batchCall, type MarkedTransaction, readTransaction } from "./dispatch/transaction-call.ts";
 import type { Tokens } from "./dispatch/tokens.ts";
 import { Transaction } from "./transaction.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client/client-state.ts";
@@ -238,12 +231,7 @@ export class Session implements AsyncDisposable {
     }
     const texts = readBatch(this.#owner, own);
     startBackgroundTasks(this.#client);
-    const batch = sendBatch(this.#scope(), this.#has, texts, {
-      ...call,
-      options: driverOptions(options),
-      idempotent: options.idempotent === true,
-      onResult: options.onResult,
-    });
+    const batch = sendBatch(this.#scope(), this.#has, texts, batchCall(call, options));
     return await (call.readOnly || this.#bookmarks === undefined
       ? batch
       : this.#reads.noting(batch));
@@ -418,11 +406,11 @@ export class Session implements AsyncDisposable {
   close(): Promise<void> {
     if (!(this instanceof Session)) refuseDetached();
     if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.close());
-    return this.#closing ??= this.#source.close();
+    this.#closing ??= this.#source.close();
+    return this.#closing;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    if (!this?.close) refuseDetached();
     return this.close();
   }
 

@@ -38,6 +38,7 @@ const FUNCTIONS: readonly Exports[] = [
     "lazySql",
     "sessionPerRequest",
     "sessionMiddleware",
+    "findHoldfastError",
     "isHoldfastError",
     "tokenTableSql",
   ]],

@@ -23,6 +23,7 @@ import { type Failure, REQUEST_LIMIT, type ServerReport } from "../model/failure
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
+import { columnCaseAdvice } from "../outcomes/column-advice.ts";
 import { listAdvice } from "../outcomes/list-advice.ts";
 import { poolerRefusal } from "../outcomes/pooler.ts";
 import { redact } from "../outcomes/redact.ts";
@@ -41,7 +42,7 @@ import { describeNow } from "../health/server-description.ts";
 /** Cloudflare Workers: a connection can only be used in the request that opened it. */
 export const OTHER_REQUEST: string =
   "This session belongs to another request, or to one that is over: its connections cannot be used here. " +
-  "Make a session in each request, db.session({ ctx }), and keep none of them in a global; or call the client itself";
+  "Keep no session in a global: call the client itself, inside sessionPerRequest(db, handler)";
 
 /** The last attempt of a call, with the parts from which its error is made. */
 interface LastAttempt extends ClassifiedFailure {
@@ -102,11 +103,17 @@ function describeAttempt(
     worded: (text) =>
       outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`,
     queryError: (facts) => {
-      const statements = operation.batch?.statements ?? [operation.statement];
-      const advice = failure ? listAdvice(failure, statements) : "";
+      const advice = failure ? statementAdvice(failure, operation) : "";
       return new QueryError(message + advice, failure?.code, reportOf(failure, operation), facts);
     },
   };
+}
+
+/** What to write instead, for the mistakes that the database's message does not explain. */
+function statementAdvice(failure: Failure, { batch, statement, native, scope }: Operation): string {
+  const lacksColumnCase = !native && !scope.client.settings.columnOfKey;
+  return listAdvice(failure, batch?.statements ?? [statement]) +
+    (lacksColumnCase ? columnCaseAdvice(failure) : "");
 }
 
 /** The signal's reason, or the error of the database or the network in its own words, for callers that compare them. */

@@ -6,10 +6,16 @@
 
 import { TO_THE_DEADLINE } from "../exactly-once/kept-result.ts";
 import type { TransactionCall } from "../transactions/transaction.ts";
+import type { BatchCall } from "../transactions/batch.ts";
 import { OptionError } from "../errors.ts";
 import { tokenFor } from "../options/tokens.ts";
 import type { Token } from "../model/token.ts";
-import type { SessionTerms, TransactionOptions } from "../options/call.ts";
+import {
+  type BatchOptions,
+  driverOptions,
+  type SessionTerms,
+  type TransactionOptions,
+} from "../options/call.ts";
 import type { SessionReads } from "./session-reads.ts";
 import type { ClientState } from "../client/client-state.ts";
 
@@ -47,4 +53,13 @@ export function readTransaction(
     isolate: defaults.isolate,
     token,
   };
+}
+
+/** Adds the options that only a batch has. */
+export function batchCall(
+  call: MarkedTransaction,
+  given: BatchOptions,
+): BatchCall & MarkedTransaction {
+  const { idempotent, onResult } = given;
+  return { ...call, options: driverOptions(given), idempotent: idempotent === true, onResult };
 }

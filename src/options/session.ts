@@ -26,7 +26,7 @@ export interface ReadSession
 export function readSession(options: SessionOptions): ReadSession {
   if (isContext(options)) {
     throw new UsageError(
-      "session() was given the execution context itself: it is one of its options, db.session({ ctx })",
+      "A session was given the execution context itself: pass it as an option, { ctx }",
     );
   }
   const { ctx, waitUntil: given, bookmark, ...plain } = checkedOptions(
@@ -48,7 +48,7 @@ export function readSession(options: SessionOptions): ReadSession {
     const message = messageOf(cause).slice(0, MAX_QUOTED_LENGTH);
     throw new UsageError(
       `waitUntil does not work as it was given (${message}). Give the context itself, ` +
-        "db.session({ ctx }), or wrap the call: db.session({ waitUntil: (work) => ctx.waitUntil(work) })",
+        "{ ctx }, or wrap the call: { waitUntil: (work) => ctx.waitUntil(work) }",
       { cause },
     );
   }

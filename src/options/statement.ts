@@ -1,12 +1,11 @@
 /**
- * The statements of a call or a batch: read from the caller's forms into text and parameters.
+ * The statement of a call: read from the caller's forms into text and parameters.
  *
  * @module
  */
 
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
-import type { Result, Row } from "../model/result.ts";
 import { foreignSqlOf } from "../model/values/parameter-rule.ts";
 import {
   isSqlFragment,
@@ -72,61 +71,7 @@ function refuseParams(params: unknown, allowed: string): never {
   throw new OptionError([{ path: "params", value, allowed }]);
 }
 
-/**
- * A statement of a batch: a text without parameters, a fragment made by the `sql` tag, or a text with its
- * parameters.
- */
-export type BatchStatement = Sql | {
-  readonly text: string;
-  readonly params?: readonly unknown[];
-};
-
-/** The statements of a batch. A promise is that of a `db.sql`, which then does not run alone. */
-export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
-
-/** The row type that a statement of `db.sql` or `lazySql` declares; `never` if it declares none. */
-type DeclaredRow<Statement> = Statement extends
-  Promise<{ readonly rows: readonly (infer R)[] } | readonly (infer R)[]>
-  ? string extends keyof R ? never : Extract<R, object>
-  : never;
-
-// Programs assign the results to a `Result[]`, and a list of another length to the same variable. So a row is also a `Row`,
-// and a list without row types is no tuple.
-/** The results of a batch. If a statement declares its row type, as `db.sql<User>` does, they are a tuple. */
-export type BatchResults<List extends BatchStatements> = [DeclaredRow<List[number]>] extends [never]
-  ? Result[]
-  : {
-    -readonly [At in keyof List]: [DeclaredRow<List[At]>] extends [never] ? Result
-      : Result<DeclaredRow<List[At]> & Row>;
-  };
-
 /** Keeps each `db.sql` of a list from running alone. What is no list is refused later. */
 export function nestedAll<List>(list: List): List {
   return Array.isArray(list) ? list.map(nested) as List : list;
-}
-
-/**
- * More statements than this are a bulk load, for which `insert … select from unnest(…)` or `COPY` are better
- * (our choice).
- */
-export const MAX_STATEMENTS = 1_000;
-
-/** Reads the statements of a batch. Throws an `OptionError`. */
-export function readBatch(
-  sender: StatementOwner,
-  statements: BatchStatements,
-): GivenStatement[] {
-  const isList = Array.isArray(statements);
-  if (!isList || statements.length === 0 || statements.length > MAX_STATEMENTS) {
-    const value = isList ? show(statements) : kindOf(statements);
-    const allowed = `a list of 1 to ${MAX_STATEMENTS} statements`;
-    throw new OptionError([{ path: "statements", value, allowed }]);
-  }
-  return statements.map((one: BatchStatement) =>
-    isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined)
-  );
-}
-
-function isBound(one: BatchStatement): one is Exclude<BatchStatement, Sql> {
-  return typeof one === "object" && one !== null && "text" in one && typeof one.text === "string";
 }

@@ -24,6 +24,6 @@ export function tenantRefusal(
   );
   return lacking === undefined ? undefined : new UsageError(
     `This call has no "${lacking}", which requireTenant asks for, so nothing was sent. ` +
-      "Make it in a session that has it, or in db.session({ withoutTenant: true })",
+      "Make it in a session that has it, or in db.withSession(work, { withoutTenant: true })",
   );
 }

@@ -52,7 +52,7 @@ describe("Session in a runtime whose connections outlive a request", () => {
     const own = { waitUntil() {}, passThroughOnException() {} };
     for (const context of [new Context(), own]) {
       expect(() => db.session(context as never)).toThrow(
-        /given the execution context itself: .+db\.session\(\{ ctx \}\)/,
+        /given the execution context itself: .+\{ ctx \}/,
       );
     }
   });

@@ -81,7 +81,7 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): Session
         `${by} sets something for its connection alone, ${elsewhere}`,
         `Set it in db.transaction() for that transaction, on ${KEEP}, or for all connections: ` +
         (isPostgres
-          ? "alter role … set. For one caller there is db.session({ role, settings })"
+          ? "alter role … set. For one caller there is db.withSession(work, { role, settings })"
           : "set global"),
       ];
     case "variable":

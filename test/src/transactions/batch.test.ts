@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Reply, ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
-import type { BatchStatement } from "../../../src/options/statement.ts";
+import type { BatchStatement } from "../../../src/options/batch.ts";
 import { AmbiguousWriteError, ConflictError, QueryError } from "../../../src/errors.ts";
 import { sql } from "../../../src/statement/sql-tag.ts";
 import { caught, errorOf, failure, soloStage, sqlError, stage } from "../../support/stage/mod.ts";

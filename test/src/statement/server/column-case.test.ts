@@ -45,7 +45,7 @@ describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
     await db.batch([one]);
     await db.reserve((connection) => connection.query(one));
     await db.withSession(async () => await lazySql(db)`${one}`);
-    await Array.fromAsync(db.stream(sql`${one} returning 1`));
+    for await (const row of db.stream(sql`${one} returning 1 as n`)) expect(row).toEqual({ n: 1 });
     await db.query(insert(Array.from({ length: 70_000 }, () => ({ displayName: "Bob" }))));
     expect((await db.sql`select count(display_name)::int as n from people`).rows)
       .toEqual([{ n: 70_005 }]);
@@ -79,6 +79,31 @@ describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
       await db.query(insert({ display_name: "Ann" }), [], { idempotencyKey: "k" });
     }
     expect((await client().sql`select from people`).rows).toHaveLength(1);
+  });
+
+  test("without it, the error of a key in camelCase names it", async () => {
+    const row = { displayName: "Ann" }, many = Array.from({ length: 70_000 }, () => row);
+    for (const one of [insert(row), insert(many), sql`update people set ${sql.update(row)}`]) {
+      await expect(client({}).query(one)).rejects.toMatchObject({
+        sqlState: "42703",
+        message: expect.stringContaining('{ columnCase: "snake" }'),
+      });
+    }
+  });
+
+  test("an error that it would not prevent does not name it", async () => {
+    const plain = { sqlState: "42703", message: expect.stringMatching(/does not exist$/) };
+    for (
+      const one of [
+        insert({ dispaly_name: "Ann" }),
+        'select "displayName" from people',
+        'create temp table "People" (); update "People" set age = 1',
+        'do $$ begin update people set "displayName" = 1; end $$',
+      ]
+    ) await expect(client({}).query(one)).rejects.toMatchObject(plain);
+    await expect(client({ columnCase: String }).query(insert({ noSuch: 1 }))).rejects.toMatchObject(
+      plain,
+    );
   });
 
   test("another value is refused", () => {

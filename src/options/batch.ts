@@ -1,0 +1,66 @@
+/**
+ * The statements of a batch, and the types of their results.
+ *
+ * @module
+ */
+
+import { OptionError } from "../errors.ts";
+import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
+import type { Result, Row } from "../model/result.ts";
+import { kindOf, show } from "../ports/inspector.ts";
+import type { StatementOwner } from "../statement/tag/fragment.ts";
+import { readSql, type Sql } from "./statement.ts";
+
+/**
+ * A statement of a batch: a text without parameters, a fragment made by the `sql` tag, or a text with its
+ * parameters.
+ */
+export type BatchStatement = Sql | {
+  readonly text: string;
+  readonly params?: readonly unknown[];
+};
+
+/** The statements of a batch. A promise is that of a `db.sql`, which then does not run alone. */
+export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
+
+/** The row type that a statement of `db.sql` or `lazySql` declares; `never` if it declares none. */
+type DeclaredRow<Statement> = Statement extends
+  Promise<{ readonly rows: readonly (infer R)[] } | readonly (infer R)[]>
+  ? string extends keyof R ? never : Extract<R, object>
+  : never;
+
+// Programs assign the results to a `Result[]`, and a list of another length to the same variable. So a row is also a `Row`,
+// and a list without row types is no tuple.
+/** The results of a batch. If a statement declares its row type, as `db.sql<User>` does, they are a tuple. */
+export type BatchResults<List extends BatchStatements> = [DeclaredRow<List[number]>] extends [never]
+  ? Result[]
+  : {
+    -readonly [At in keyof List]: [DeclaredRow<List[At]>] extends [never] ? Result
+      : Result<DeclaredRow<List[At]> & Row>;
+  };
+
+/**
+ * More statements than this are a bulk load, for which `insert … select from unnest(…)` or `COPY` are better
+ * (our choice).
+ */
+export const MAX_STATEMENTS = 1_000;
+
+/** Reads the statements of a batch. Throws an `OptionError`. */
+export function readBatch(
+  sender: StatementOwner,
+  statements: BatchStatements,
+): GivenStatement[] {
+  const isList = Array.isArray(statements);
+  if (!isList || statements.length === 0 || statements.length > MAX_STATEMENTS) {
+    const value = isList ? show(statements) : kindOf(statements);
+    const allowed = `a list of 1 to ${MAX_STATEMENTS} statements`;
+    throw new OptionError([{ path: "statements", value, allowed }]);
+  }
+  return statements.map((one: BatchStatement) =>
+    isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined)
+  );
+}
+
+function isBound(one: BatchStatement): one is Exclude<BatchStatement, Sql> {
+  return typeof one === "object" && one !== null && "text" in one && typeof one.text === "string";
+}
