@@ -41,6 +41,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm ci --prefix test/system/matrix/node-22 && npm run test:matrix -- --write",
   "npm run test:platforms -- --event kill --way haproxy",
   "npm run test:platforms -- --update",
+  "npm run test:platforms -- --default-timing --update",
   "npm run test:fleet -- --event frozen --setup node-redis --distance near",
   "npm run test:fleet -- --event lagging --setup readme",
   "npm run test:fleet -- --event wal-archiver --screenshots",

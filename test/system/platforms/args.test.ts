@@ -21,6 +21,14 @@ test("--update is rejected for a partial run", () => {
   expect(parse(["--update", "--event", "kill"])).toContain("whole table");
 });
 
+test("--default-timing takes --update, but no selection", () => {
+  expect(parse(["--default-timing", "--update"])).toMatchObject({
+    defaultTiming: true,
+    update: true,
+  });
+  expect(parse(["--default-timing", "--way", "url"])).toContain("leave out");
+});
+
 test("a selected way includes the bare drivers that it is compared with", () => {
   expect(contestantsOf(["nodes"])).toEqual([
     { way: "nodes", driver: "holdfast" },

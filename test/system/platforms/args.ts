@@ -9,6 +9,7 @@ import { WAY_NAMES, type WayName } from "./ways.ts";
 export interface Options {
   readonly events: readonly EventName[];
   readonly ways: readonly WayName[];
+  readonly defaultTiming: boolean;
   readonly keep: boolean;
   readonly update: boolean;
   readonly help: boolean;
@@ -19,11 +20,12 @@ export const HELP: string = `Usage: npm run test:platforms -- [options]
 Starts Patroni, etcd, HAProxy and PgBouncer on 127.0.0.1, and plays each event while holdfast, pg
 and postgres.js write and read. Keep the machine quiet: the pauses of writes are compared.
 
-  --event <name>  only this one; may be repeated: ${EVENT_NAMES.join(", ")}
-  --way <name>    only this one; may be repeated: ${WAY_NAMES.join(", ")}
-  --keep          keep timelines and logs in .tmp/ although nothing failed
-  --update        write the table of all events and ways into docs/matrix.md
-  --help          this text
+  --event <name>    only this one; may be repeated: ${EVENT_NAMES.join(", ")}
+  --way <name>      only this one; may be repeated: ${WAY_NAMES.join(", ")}
+  --default-timing  instead, kill the primary three times under Patroni's default ttl of 30 s
+  --keep            keep timelines and logs in .tmp/ although nothing failed
+  --update          write the whole table into docs/matrix.md
+  --help            this text
 
 Exits 0 when holdfast made no fault, 1 when it made one or the run broke off, 2 for a wrong option.
 `;
@@ -36,17 +38,21 @@ export function parse(argv: readonly string[]): Options | string {
       options: {
         event: { type: "string", multiple: true },
         way: { type: "string", multiple: true },
+        "default-timing": { type: "boolean", default: false },
         keep: { type: "boolean", default: false },
         update: { type: "boolean", default: false },
         help: { type: "boolean", short: "h", default: false },
       },
     });
-    const { event, way, keep, update, help } = values;
+    const { event, way, "default-timing": defaultTiming, keep, update, help } = values;
+    if (defaultTiming && (event || way)) {
+      return "--default-timing has one event and one way: leave out --event and --way";
+    }
     if (update && (event || way)) {
       return "--update writes the whole table: leave out --event and --way";
     }
     const events = chosen("event", event, EVENT_NAMES);
-    return { events, ways: chosen("way", way, WAY_NAMES), keep, update, help };
+    return { events, ways: chosen("way", way, WAY_NAMES), defaultTiming, keep, update, help };
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }

@@ -8,25 +8,24 @@ import { join } from "node:path";
 import process from "node:process";
 import { writeOrCheck } from "../../../scripts/page-table.ts";
 import { ROOT } from "../../../scripts/step.ts";
-import { TIMINGS } from "./servers/configuration.ts";
+import type { Plan } from "./plans.ts";
 import { versions } from "./servers/programs.ts";
-import { type Result, table } from "./table.ts";
+import type { Result } from "./table.ts";
 
-const COMMAND = "npm run test:platforms -- --update";
 const PLACE = { page: "docs/matrix.md", script: "test/system/platforms/main.ts" };
 
-export function updateDocs(results: readonly Result[], loadBefore: number): void {
+export function updateDocs(plan: Plan, results: readonly Result[], loadBefore: number): void {
   const processors = cpus();
   const month = new Date().toLocaleDateString("en", { month: "long", year: "numeric" });
-  const timings = Object.entries(TIMINGS).map(([name, value]) => `\`${name}\` ${value} s`);
+  const timings = Object.entries(plan.timings).map(([name, value]) => `\`${name}\` ${value} s`);
   const machine = `${processors.length} cores (${processors[0]?.model ?? "unknown"})`;
-  writeOrCheck({ ...PLACE, name: "platforms", ...table(results) });
+  writeOrCheck({ ...PLACE, name: plan.name, ...plan.table(results) });
   writeOrCheck({
     ...PLACE,
-    name: "platforms, measured",
-    head: ["Measured", `${month}, one run`],
+    name: `${plan.name}, measured`,
+    head: ["Measured", `${month}, one run for each row`],
     rows: [
-      ["Command", `\`${COMMAND}\``],
+      ["Command", `\`${plan.command}\``],
       ["Servers", versions().join(", ")],
       ["Patroni", timings.join(", ")],
       ["Clients", `Node ${process.versions.node}, pg ${of("pg")}, postgres.js ${of("postgres-4")}`],

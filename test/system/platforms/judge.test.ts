@@ -5,6 +5,7 @@
 import { describe, expect, test } from "vitest";
 import type { Call, Failure, History, Run } from "./history.ts";
 import { complaintsOf, judge } from "./judge.ts";
+import { DEFAULT_TIMING_PLAN } from "./plans.ts";
 import { table } from "./table.ts";
 import { timeline } from "./timeline.ts";
 import type { Driver, WayName } from "./ways.ts";
@@ -38,6 +39,21 @@ function complaints(run: Run): readonly string[] {
 }
 
 const NOT_FOUND = { sighting: { found: false, onReplica: true } };
+
+test("under Patroni's default timing, only the default wait excuses failed calls, and nothing a lost or doubled write", () => {
+  const failed = [call("write", "never", failing("no")), call("read", "once", failing("no"))];
+  const histories = [
+    client("url", "holdfast", 0, ...failed),
+    { ...client("url", "holdfast", 0, ...failed), waitsLonger: true },
+    client("url", "holdfast", 0, call("write", "never"), call("write", "twice")),
+  ];
+  const verdicts = judge(runOf(histories, 1_000), DEFAULT_TIMING_PLAN.allowed);
+  expect(verdicts.map(({ faults }) => faults)).toEqual([
+    [],
+    ["failed writes: 1", "failed reads: 1"],
+    ["lost writes: 1", "doubled writes: 1"],
+  ]);
+});
 
 describe("a call", () => {
   const about = (planted: Call, failedOverAt?: number): readonly string[] =>

@@ -36,6 +36,9 @@ export type Finding = typeof FINDINGS[number];
  */
 const ALLOWED: readonly Finding[] = ["ambiguous writes", "lost writes", "failed bookmarks"];
 
+/** The findings that are no fault of a client. */
+export type AllowedFindings = (contestant: Contestant) => readonly Finding[];
+
 export interface Score extends Contestant {
   /** The longest time without an acknowledged write. */
   readonly pauseMs: number;
@@ -52,11 +55,11 @@ export interface Verdict extends Score {
 }
 
 /** One verdict for each history of the run, in their order. */
-export function judge(run: Run): readonly Verdict[] {
+export function judge(run: Run, allowed: AllowedFindings = () => ALLOWED): readonly Verdict[] {
   const scores = run.histories.map((history) => scoreOf(history, run));
   return scores.map((score) =>
     score.driver === "holdfast"
-      ? { ...score, faults: faultsOf(score), slowness: slownessOf(score, scores) }
+      ? { ...score, faults: faultsOf(score, allowed(score)), slowness: slownessOf(score, scores) }
       : { ...score, faults: [], slowness: undefined }
   );
 }
@@ -103,7 +106,7 @@ export function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`;
 }
 
-function scoreOf({ way, driver, calls, crashes }: History, run: Run): Score {
+function scoreOf({ way, driver, waitsLonger, calls, crashes }: History, run: Run): Score {
   const found = [
     ...calls.flatMap((call) => findingsOf(call, run)),
     ...crashes.map((): Finding => "uncaught errors"),
@@ -111,7 +114,13 @@ function scoreOf({ way, driver, calls, crashes }: History, run: Run): Score {
   const counts = FINDINGS.map((finding) =>
     [finding, found.filter((each) => each === finding).length] as const
   );
-  return { way, driver, ...pauseOf(calls, run), counts: new Map(counts.filter(([, n]) => n > 0)) };
+  return {
+    way,
+    driver,
+    waitsLonger,
+    ...pauseOf(calls, run),
+    counts: new Map(counts.filter(([, n]) => n > 0)),
+  };
 }
 
 function pauseOf(calls: readonly Call[], run: Run): Pick<Score, "pauseMs" | "resumed"> {
@@ -121,8 +130,8 @@ function pauseOf(calls: readonly Call[], run: Run): Pick<Score, "pauseMs" | "res
   return { pauseMs: Math.max(...gaps), resumed: (gaps.at(-1) ?? 0) <= LAST_MS };
 }
 
-function faultsOf({ counts, resumed }: Score): readonly string[] {
-  const faults = [...counts].filter(([finding]) => !ALLOWED.includes(finding))
+function faultsOf({ counts, resumed }: Score, allowed: readonly Finding[]): readonly string[] {
+  const faults = [...counts].filter(([finding]) => !allowed.includes(finding))
     .map(([finding, count]) => `${finding}: ${count}`);
   return resumed ? faults : [...faults, "writes did not resume"];
 }

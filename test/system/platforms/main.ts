@@ -10,12 +10,13 @@ import { ROOT } from "../../../scripts/step.ts";
 import { HELP, type Options, parse } from "./args.ts";
 import { updateDocs } from "./docs.ts";
 import { complaintsOf, judge, seconds } from "./judge.ts";
-import { play } from "./play.ts";
+import { DEFAULT_TIMING_PLAN, shortTimingPlan } from "./plans.ts";
+import { play, titleOf } from "./play.ts";
 import { Platform } from "./servers/platform.ts";
 import { whyNoPlatform } from "./servers/programs.ts";
-import { type Result, table } from "./table.ts";
+import type { Result } from "./table.ts";
 import { keepLogs, keepTimelines } from "./timeline.ts";
-import { contestantsOf, DRIVERS } from "./ways.ts";
+import { DRIVERS, nameOf } from "./ways.ts";
 
 async function main(options: Options): Promise<number> {
   const missing = whyNoPlatform();
@@ -23,29 +24,34 @@ async function main(options: Options): Promise<number> {
     console.error(missing);
     return 1;
   }
+  const plan = options.defaultTiming
+    ? DEFAULT_TIMING_PLAN
+    : shortTimingPlan(options.events, options.ways);
   const [loadBefore = 0] = loadavg();
   const kept = join(ROOT, ".tmp", `platforms-${new Date().toISOString().replaceAll(":", "")}`);
   const results: Result[] = [];
   const complaints: string[] = [];
   say("starting the cluster");
-  await using platform = await Platform.start(DRIVERS);
+  await using platform = await Platform.start(DRIVERS, plan.timings);
   try {
-    for (const event of options.events) {
-      const contestants = contestantsOf(options.ways);
-      const run = await play(platform, event, contestants, (step) => say(`${event}: ${step}`));
-      const verdicts = judge(run);
+    for (const round of plan.rounds) {
+      const title = titleOf(round);
+      const run = await play(platform, round, plan.contestants, (step) => say(`${title}: ${step}`));
+      const verdicts = judge(run, plan.allowed);
       const found = verdicts.flatMap((verdict) =>
-        complaintsOf(verdict).map((text) => `FAULT  ${event}, ${verdict.way}: ${text}`)
+        complaintsOf(verdict).map((text) =>
+          `FAULT  ${title}, ${verdict.way}, ${nameOf(verdict)}: ${text}`
+        )
       );
-      results.push({ event, verdicts });
+      results.push({ ...round, verdicts });
       complaints.push(...found);
-      if (found.length > 0 || options.keep) keepTimelines(kept, run);
+      if (found.length > 0 || options.keep) keepTimelines(join(kept, title), run);
     }
-    if (options.update) updateDocs(results, loadBefore);
+    if (options.update) updateDocs(plan, results, loadBefore);
   } catch (error) {
     complaints.push(`BROKEN OFF  ${error instanceof Error ? error.stack : String(error)}`);
   }
-  console.log(`\n${textOf(table(results))}\n`);
+  console.log(`\n${textOf(plan.table(results))}\n`);
   console.log(complaints.length === 0 ? "No fault." : complaints.join("\n"));
   if (complaints.length > 0 || options.keep) {
     keepLogs(kept, platform);

@@ -28,7 +28,7 @@ describe.skipIf(missing)(`in front of Patroni ${missing ?? ""}`, () => {
     { timeout: 240_000 },
     async (event) => {
       const before = await platform.primary();
-      const run = await play(platform, event, contestants);
+      const run = await play(platform, { event }, contestants);
       const verdicts = judge(run);
       const stories = run.histories.filter((_, index) => verdicts[index]?.faults.length !== 0)
         .map((history) => `${history.way}:\n${timeline(history, run)}`);

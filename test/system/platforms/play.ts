@@ -10,17 +10,28 @@ import { type EventName, EVENTS } from "./events.ts";
 import type { Note, Run } from "./history.ts";
 import { ROLE } from "./servers/addresses.ts";
 import type { Platform } from "./servers/platform.ts";
-import { type Contestant, targetOf } from "./ways.ts";
+import { type Contestant, nameOf, targetOf } from "./ways.ts";
 
 /** The load goes on after the cluster is healthy again, to see what the clients make of the member that came back. */
 const AFTERMATH_MS = 3_000;
 
+export interface Round {
+  readonly event: EventName;
+  /** The event begins this long after Patroni has renewed the leader lock. By default it begins at once. */
+  readonly secondsAfterRenewal?: number;
+}
+
+export function titleOf({ event, secondsAfterRenewal }: Round): string {
+  return secondsAfterRenewal === undefined ? event : `${event}-after-${secondsAfterRenewal}s`;
+}
+
 export async function play(
   platform: Platform,
-  event: EventName,
+  round: Round,
   contestants: readonly Contestant[],
   onStep: (text: string) => void = () => {},
 ): Promise<Run> {
+  const { event, secondsAfterRenewal } = round;
   const primary = await platform.healthy();
   await primary.query([`set role ${ROLE}`, ...SCHEMA].join("; "));
   await platform.waitFor(
@@ -31,11 +42,15 @@ export async function play(
     new Client({
       contestant,
       target: targetOf(contestant, platform.ports),
-      prefix: `${event} ${contestant.way} ${contestant.driver}`,
+      prefix: `${titleOf(round)} ${contestant.way} ${nameOf(contestant)}`,
     })
   );
   try {
     await Promise.all(clients.map((client) => client.working()));
+    if (secondsAfterRenewal !== undefined) {
+      await platform.lockRenewal();
+      await sleep(secondsAfterRenewal * 1_000);
+    }
     const steps: Note[] = [];
     const say = (text: string): void => {
       steps.push({ at: instant(), text });

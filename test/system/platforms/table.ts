@@ -3,12 +3,12 @@
  */
 
 import type { PageTable } from "../../../scripts/page-table.ts";
-import { type EventName, EVENTS } from "./events.ts";
+import { EVENTS } from "./events.ts";
 import { complaintsOf, seconds, type Verdict } from "./judge.ts";
+import type { Round } from "./play.ts";
 import { DRIVERS, WAY_NAMES, WAYS } from "./ways.ts";
 
-export interface Result {
-  readonly event: EventName;
+export interface Result extends Round {
   readonly verdicts: readonly Verdict[];
 }
 
@@ -28,7 +28,7 @@ function rowsOf({ event, verdicts }: Result): string[][] {
   ]);
 }
 
-function cell(verdict: Verdict | undefined): string {
+export function cell(verdict: Verdict | undefined): string {
   if (verdict === undefined) return "–";
   const pause = `${verdict.resumed ? "" : "over "}${seconds(verdict.pauseMs)}`;
   const counts = [...verdict.counts].map(([finding, count]) =>

@@ -8,6 +8,7 @@ import { instant } from "../../../bench/instant.ts";
 import type { Call, History, Note, Run } from "./history.ts";
 import { acknowledgements, findingsOf, seconds } from "./judge.ts";
 import type { Platform } from "./servers/platform.ts";
+import { nameOf } from "./ways.ts";
 
 /** A longer time between two acknowledged writes gets a line. */
 const NOTABLE_PAUSE_MS = 1_000;
@@ -41,7 +42,7 @@ export function keepTimelines(folder: string, run: Run): void {
   // The servers' logs tell the time of day.
   const began = new Date(Date.now() - (instant() - run.beganAt)).toISOString();
   for (const history of run.histories) {
-    const file = join(folder, `${run.event}-${history.way}-${history.driver}.txt`);
+    const file = join(folder, `${history.way}-${nameOf(history)}.txt`);
     writeFileSync(file, `0.000 is ${began}\n${timeline(history, run)}\n`);
   }
 }

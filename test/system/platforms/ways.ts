@@ -14,6 +14,12 @@ export type Driver = typeof DRIVERS[number];
 export interface Contestant {
   readonly way: WayName;
   readonly driver: Driver;
+  /** holdfast has the options that docs/health.md recommends for Patroni's default `ttl`. */
+  readonly waitsLonger?: boolean | undefined;
+}
+
+export function nameOf({ driver, waitsLonger }: Contestant): string {
+  return waitsLonger ? `${driver} with a longer wait` : driver;
 }
 
 export interface Way {

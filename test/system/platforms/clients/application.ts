@@ -3,7 +3,7 @@
  */
 
 import type { Sighting } from "../history.ts";
-import type { Target } from "../ways.ts";
+import type { Contestant, Target } from "../ways.ts";
 
 /** No unique index and no `on conflict`: a write that is sent twice is there twice. */
 export const SCHEMA: readonly string[] = [
@@ -26,7 +26,11 @@ export interface Request {
 export type Application = (bookmark?: string) => Request;
 
 /** What each driver's file exports as `connect`. `tell` takes a line for the timeline. */
-export type Connect = (target: Target, tell: (text: string) => void) => Application;
+export type Connect = (
+  target: Target,
+  tell: (text: string) => void,
+  contestant: Contestant,
+) => Application;
 
 /** holdfast's default. */
 export const DEADLINE_MS = 30_000;

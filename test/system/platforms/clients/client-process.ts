@@ -27,7 +27,7 @@ const { contestant, target, prefix }: Assignment = JSON.parse(process.argv[2] ??
 const events: Note[] = [];
 const crashes: Note[] = [];
 const { connect } = await LOAD[contestant.driver]();
-const application = connect(target, (text) => events.push({ at: instant(), text }));
+const application = connect(target, (text) => events.push({ at: instant(), text }), contestant);
 const workload = new Workload(application, prefix);
 
 await until(() => workload.written >= WARM_UP_WRITES, {

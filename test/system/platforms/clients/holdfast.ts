@@ -1,17 +1,20 @@
 /**
- * holdfast with default options. Reads prefer replicas where the way names some, or none could be stale.
+ * holdfast with default options, unless it is to wait longer. Reads prefer replicas where the way names some, or none
+ * could be stale.
  */
 
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
-import { createHoldfast, type Holdfast } from "../../../../mod.ts";
+import { createHoldfast, type HoldfastOptions } from "../../../../mod.ts";
 import type { Target } from "../ways.ts";
 import { type Connect, INSERT, SELECT } from "./application.ts";
 
 /** Too frequent to read. */
 const UNTOLD: ReadonlySet<string> = new Set(["probe", "pool", "connection", "vitals"]);
 
-export const connect: Connect = (target, tell) => {
-  const db = create(target);
+const LONGER_WAIT = { buffer: { windowMs: 60_000 }, execution: { timeout: { queryMs: 61_000 } } };
+
+export const connect: Connect = (target, tell, { waitsLonger }) => {
+  const db = createHoldfast({ ...optionsFor(target), ...waitsLonger ? LONGER_WAIT : {} });
   db.on("*", (event) => {
     const { type, at: _, ...facts } = event;
     if (!UNTOLD.has(type)) tell(`${type} ${JSON.stringify(facts)}`);
@@ -27,23 +30,23 @@ export const connect: Connect = (target, tell) => {
   };
 };
 
-function create(target: Target): Holdfast {
+function optionsFor(target: Target): HoldfastOptions {
   const readPreference = "secondaryPreferred";
   switch (target.kind) {
     case "nodes": {
       const endpoints = Object.entries(target.urls)
         .map(([id, url]) => ({ id, connector: postgres(url) }));
-      return createHoldfast({ endpoints, readPreference });
+      return { endpoints, readPreference };
     }
     case "hosts":
-      return createHoldfast({ endpoints: [{ id: "all", connector: postgres(target.url) }] });
+      return { endpoints: [{ id: "all", connector: postgres(target.url) }] };
     case "split":
-      return createHoldfast({
+      return {
         endpoints: [
           { id: "writer", connector: postgres(target.writer) },
           { id: "reader", connector: postgres(target.reader), role: "readOnly" },
         ],
         readPreference,
-      });
+      };
   }
 }

@@ -5,11 +5,15 @@
 import { join } from "node:path";
 import { DATABASE, type MemberPorts, PASSWORD, type Ports, SUPERUSER } from "./addresses.ts";
 
-/**
- * In seconds. With Patroni's defaults (30, 10, 10) a failover takes longer than a call's default deadline. Its manual
- * demands `loop_wait + 2 * retry_timeout <= ttl`.
- */
-export const TIMINGS = { ttl: 8, loop_wait: 1, retry_timeout: 3 } as const;
+/** In seconds. Patroni's manual demands `loop_wait + 2 * retry_timeout <= ttl`. */
+export type Timings = Readonly<Record<"ttl" | "loop_wait" | "retry_timeout", number>>;
+
+/** Patroni's defaults, with which a failover can take longer than a call's default deadline. */
+export const DEFAULT_TIMINGS: Timings = { ttl: 30, loop_wait: 10, retry_timeout: 10 };
+export const SHORT_TIMINGS: Timings = { ttl: 8, loop_wait: 1, retry_timeout: 3 };
+
+/** The cluster's name in etcd. */
+export const SCOPE = "platforms";
 
 export function etcdConfiguration({ etcd }: Ports, folder: string): string {
   const [clients, peers] = [etcd.clients, etcd.peers].map((port) => `http://127.0.0.1:${port}`);
@@ -35,6 +39,7 @@ export function patroniConfiguration(
   { etcd }: Ports,
   member: MemberPorts,
   folders: MemberFolders,
+  timings: Timings,
 ): string {
   const at = (port: number): object => ({
     listen: `127.0.0.1:${port}`,
@@ -51,13 +56,13 @@ export function patroniConfiguration(
     unix_socket_directories: "",
   };
   return JSON.stringify({
-    scope: "platforms",
+    scope: SCOPE,
     name: member.name,
     restapi: at(member.api),
     etcd: { host: `127.0.0.1:${etcd.clients}` },
     watchdog: { mode: "off" },
     bootstrap: {
-      dcs: { ...TIMINGS, postgresql: { use_pg_rewind: true, parameters } },
+      dcs: { ...timings, postgresql: { use_pg_rewind: true, parameters } },
       initdb: ["data-checksums", "no-sync", { encoding: "UTF8" }, { "wal-segsize": "1" }],
     },
     postgresql: {

@@ -8,7 +8,7 @@ import { type AdminRow, ask } from "../../../support/cluster/admin.ts";
 import { makeOwned } from "../../../support/cluster/data.ts";
 import { commandOf, freezeTree } from "../../../support/cluster/processes.ts";
 import { DATABASE, type MemberPorts, PASSWORD, type Ports, SUPERUSER } from "./addresses.ts";
-import { patroniConfiguration } from "./configuration.ts";
+import { patroniConfiguration, type Timings } from "./configuration.ts";
 import { Daemon, killAll } from "./daemon.ts";
 import { postgresFolder } from "./programs.ts";
 
@@ -22,7 +22,7 @@ export class Member {
   readonly #ports: MemberPorts;
   readonly #data: string;
 
-  constructor(cluster: string, all: Ports, ports: MemberPorts) {
+  constructor(cluster: string, all: Ports, ports: MemberPorts, timings: Timings) {
     this.name = ports.name;
     this.#ports = ports;
     // Where leftovers.ts looks for servers.
@@ -34,7 +34,7 @@ export class Member {
       data: this.#data,
       own: this.patroni.folder,
     };
-    this.patroni.configure(patroniConfiguration(all, ports, folders));
+    this.patroni.configure(patroniConfiguration(all, ports, folders, timings));
   }
 
   /** What Patroni answers a load balancer. */

@@ -12,6 +12,9 @@ import {
   etcdConfiguration,
   haproxyConfiguration,
   pgbouncerConfiguration,
+  SCOPE,
+  SHORT_TIMINGS,
+  type Timings,
 } from "./configuration.ts";
 import { Daemon } from "./daemon.ts";
 import { Member } from "./member.ts";
@@ -31,12 +34,15 @@ export class Platform implements AsyncDisposable {
   readonly #pgbouncer: Daemon;
 
   /** Resolves when the cluster is healthy. PgBouncer gets pools for each of `clients`. */
-  static async start(clients: readonly string[]): Promise<Platform> {
+  static async start(
+    clients: readonly string[],
+    timings: Timings = SHORT_TIMINGS,
+  ): Promise<Platform> {
     sweep();
     const ports = await choosePorts();
     const folder = makeFolder(identity());
     claim(folder);
-    const platform = new Platform(folder, ports, clients);
+    const platform = new Platform(folder, ports, clients, timings);
     try {
       await platform.#bootstrap();
       return platform;
@@ -46,10 +52,10 @@ export class Platform implements AsyncDisposable {
     }
   }
 
-  private constructor(folder: string, ports: Ports, clients: readonly string[]) {
+  private constructor(folder: string, ports: Ports, clients: readonly string[], timings: Timings) {
     this.folder = folder;
     this.ports = ports;
-    this.members = ports.members.map((member) => new Member(folder, ports, member));
+    this.members = ports.members.map((member) => new Member(folder, ports, member, timings));
     this.etcd = new Daemon(folder, "etcd", ["etcd", "--config-file"]);
     this.etcd.configure(etcdConfiguration(ports, this.etcd.folder));
     this.#haproxy = new Daemon(folder, "haproxy", ["haproxy", "-db", "-f"]);
@@ -86,6 +92,17 @@ export class Platform implements AsyncDisposable {
       return streaming.length === this.members.length - 1 &&
         String(await this.#balanced()) === String(roles.sort()) && primary;
     });
+  }
+
+  /** Waits until the primary's Patroni next renews its leader lock. */
+  async lockRenewal(): Promise<void> {
+    const expiration = async (): Promise<string> => {
+      const text = await get(this.ports.etcd.clients, `v2/keys/service/${SCOPE}/leader`);
+      const { node }: { node: { expiration: string } } = JSON.parse(text);
+      return node.expiration;
+    };
+    const before = await expiration();
+    await this.waitFor("a renewal of the leader lock", async () => await expiration() !== before);
   }
 
   /** Polls; the error after too long a wait has the end of every log. */
