@@ -18,6 +18,7 @@ export type BenchmarkName =
   | "fleet"
   | "edge"
   | "worker"
+  | "startup"
   | "workloads"
   | "failover"
   | "sessions"
@@ -60,6 +61,7 @@ export const PARTS: readonly BenchmarkName[] = [
   "fleet",
   "edge",
   "worker",
+  "startup",
   "workloads",
   "failover",
   "sessions",
@@ -89,6 +91,8 @@ Compares holdfast with its alternatives:
               a pool object, Neon's HTTP
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
               of a fresh isolate to its first row and of a later request, bundle size. Also named cold
+  startup     time from a cold start to the first row, beside postgres.js: with Node's compile cache, Bun's bytecode,
+              and minified by Cloudflare's Vite plugin, which it installs from npm into a temporary folder
   workloads   eighteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle

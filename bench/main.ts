@@ -27,6 +27,7 @@ import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { measureSessions, type SessionsEffort } from "./sessions/measure.ts";
 import { sessionsReport } from "./sessions/report.ts";
 import { slowReport } from "./slow/report.ts";
+import { measureStartup, type StartupEffort } from "./startup/measure.ts";
 import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
 import { measureThroughput, type ThroughputEffort } from "./throughput/measure.ts";
 import { throughputReport } from "./throughput/report.ts";
@@ -44,6 +45,7 @@ interface Efforts {
   readonly fleet: FleetEffort;
   readonly edge: EdgeEffort;
   readonly worker: WorkerEffort;
+  readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
   readonly failover: FailoverEffort;
   readonly sessions: SessionsEffort;
@@ -62,6 +64,7 @@ const FULL: Efforts = {
   fleet: { rounds: 3, sizes: [1, 10, 100, 1_000, 10_000] },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3 },
+  startup: { rounds: 36 },
   workloads: { rounds: 11, warmUpMs: 400, turnMs: 120, memoryMs: 400 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
@@ -78,6 +81,7 @@ const QUICK: Efforts = {
   fleet: { rounds: 1, sizes: [1, 10, 100] },
   edge: { rounds: 1, requests: 5, warmUps: 2 },
   worker: { rounds: 3, countedRounds: 1 },
+  startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpMs: 10, turnMs: 30, memoryMs: 30 },
   failover: { rounds: 2, slowRounds: 1, warmUpMs: 700, watchMs: 8_000 },
   sessions: { rounds: 1, warmUpMs: 300, turnMs: 500 },
@@ -138,6 +142,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
     fleet: await when("fleet", () => fleetReport(fleet, measureFleets(fleet))),
     edge: await when("edge", async () => edgeReport(edge, await measureEdge(edge))),
     worker: await when("worker", async () => workerReport(worker, await measureWorker(worker))),
+    startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
     failover: await when(
       "failover",

@@ -15,6 +15,8 @@ import { poolFigures, poolLines, type PoolReport } from "./pool/report.ts";
 import { requestsFigures, requestsLines, type RequestsReport } from "./requests/report.ts";
 import { sessionsFigures, sessionsLines, type SessionsReport } from "./sessions/report.ts";
 import { slowFigures, slowLines, type SlowReport } from "./slow/report.ts";
+import type { StartupReport } from "./startup/measure.ts";
+import { startupLines } from "./startup/report.ts";
 import type { StreamsReport } from "./streams/measure.ts";
 import { streamsFigures, streamsLines } from "./streams/report.ts";
 import { brief, NAME_WIDTH, show, verdict } from "./text.ts";
@@ -43,6 +45,7 @@ export interface BenchReports {
   readonly fleet?: FleetReport | undefined;
   readonly edge?: EdgeReport | undefined;
   readonly worker?: WorkerReport | undefined;
+  readonly startup?: StartupReport | undefined;
   readonly workloads?: WorkloadsReport | undefined;
   readonly failover?: FailoverReport | undefined;
   readonly sessions?: SessionsReport | undefined;
@@ -70,7 +73,7 @@ export function benchResult(place: BenchMachine, parts: BenchReports): BenchResu
 /** Whether every required figure was measured. */
 export function isComplete(result: BenchResult): boolean {
   const { core, throughput, slow, pool, away, fleet, edge, worker, workloads, failover } = result;
-  const { sessions, requests, streams, http } = result;
+  const { startup, sessions, requests, streams, http } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -82,6 +85,7 @@ export function isComplete(result: BenchResult): boolean {
     ...(fleet === undefined ? [] : fleetFigures(fleet)),
     ...(edge === undefined ? [] : edgeFigures(edge)),
     ...(worker === undefined ? [] : workerFigures(worker)),
+    ...(startup === undefined ? [] : startup.starts.map(({ firstRowMs }) => firstRowMs)),
     ...(workloads === undefined ? [] : workloadsFigures(workloads)),
     ...(failover === undefined ? [] : failoverFigures(failover)),
     ...(sessions === undefined ? [] : sessionsFigures(sessions)),
@@ -104,6 +108,7 @@ export function reportLines(result: BenchResult): readonly string[] {
     fleet,
     edge,
     worker,
+    startup,
     workloads,
     failover,
     sessions,
@@ -122,6 +127,7 @@ export function reportLines(result: BenchResult): readonly string[] {
     ...(fleet === undefined ? [] : fleetLines(fleet)),
     ...(edge === undefined ? [] : edgeLines(edge)),
     ...(worker === undefined ? [] : workerLines(worker)),
+    ...(startup === undefined ? [] : startupLines(startup)),
     ...(workloads === undefined ? [] : workloadsLines(workloads)),
     ...(failover === undefined ? [] : failoverLines(failover)),
     ...(sessions === undefined ? [] : sessionsLines(sessions)),

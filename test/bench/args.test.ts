@@ -19,6 +19,7 @@ describe("parse()", () => {
         "fleet",
         "edge",
         "worker",
+        "startup",
         "workloads",
         "failover",
         "sessions",
