@@ -25,7 +25,12 @@ export type { PruneOptions, Tokens } from "./src/dispatch/tokens.ts";
 export { tokenTableSql } from "./src/exactly-once/rules/table.ts";
 export type { Transaction } from "./src/transaction.ts";
 export type { ListenOptions, NotificationListener, Subscription } from "./src/listening/types.ts";
-export type { BatchResults, BatchStatement, BatchStatements } from "./src/options/batch.ts";
+export type {
+  BatchResults,
+  BatchStatement,
+  BatchStatements,
+  DeclaredRow,
+} from "./src/options/batch.ts";
 export type { Sql } from "./src/options/statement.ts";
 export type {
   BatchOptions,

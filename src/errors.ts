@@ -30,16 +30,14 @@ export type AnyHoldfastError =
     & Pick<StoreError, "overloaded">
   >;
 
-/** The holdfast errors that a type names. By them, a `HoldfastError | string` is a `string` where the test fails. */
-type ErrorsIn<T> = T extends HoldfastError ? unknown extends T ? never : T : never;
-
+// The second member keeps the errors that `T` names, so a `HoldfastError | string` is a `string` where the test fails.
 /**
  * Whether a value is a holdfast error. Also true for an error from another copy of the package, or one that arrived
  * with all its fields from a Durable Object or a service binding. The latter fails `instanceof`, so compare `code`.
  */
 export function isHoldfastError<T>(
   value: T | AnyHoldfastError,
-): value is AnyHoldfastError | ErrorsIn<T>;
+): value is AnyHoldfastError | (T extends HoldfastError ? unknown extends T ? never : T : never);
 /** The same test as a callback: `errors.filter(isHoldfastError)`. */
 export function isHoldfastError(value: unknown): value is HoldfastError;
 export function isHoldfastError(value: unknown): boolean {

@@ -24,7 +24,7 @@ export type BatchStatement = Sql | {
 export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
 
 /** The row type that a statement of `db.sql` or `lazySql` declares; `never` if it declares none. */
-type DeclaredRow<Statement> = Statement extends
+export type DeclaredRow<Statement> = Statement extends
   Promise<{ readonly rows: readonly (infer R)[] } | readonly (infer R)[]>
   ? string extends keyof R ? never : Extract<R, object>
   : never;

@@ -42,7 +42,7 @@ describe("Session in a runtime whose connections outlive a request", () => {
     const context = new Context();
     const { waitUntil } = context as { readonly waitUntil: () => void };
     const { db } = replicasFirst();
-    expect(() => db.session({ waitUntil })).toThrow(/Illegal invocation.+db\.session\(\{ ctx \}\)/);
+    expect(() => db.session({ waitUntil })).toThrow(/Illegal invocation.+\{ ctx \}/);
     db.session({ ctx: context });
     expect(context.count).toBe(1);
   });

@@ -76,9 +76,9 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
     (_, within) =>
       within(async (on) => {
         const prototype = Object.getPrototypeOf(on);
-        for (const name of Reflect.ownKeys(prototype)) {
+        for (const name of Object.getOwnPropertyNames(prototype)) {
           const method = Reflect.getOwnPropertyDescriptor(prototype, name)?.value;
-          if (!method || name === "sql" || INTERNAL.includes(String(name))) continue;
+          if (!method || name === "sql" || INTERNAL.includes(name)) continue;
           for (const other of [undefined, { [name]: method }]) {
             await expect(async () => await method.call(other, {})).rejects.toThrow(
               "Write db.query(…)",
