@@ -29,7 +29,12 @@ export function readSql(
 ): GivenStatement {
   if (typeof statement !== "string") return readFragment(sender, statement, params);
   if (params === undefined) return { text: statement, params: NO_PARAMS };
-  if (!Array.isArray(params)) refuseParams(params, "a list with one value for each placeholder");
+  if (!Array.isArray(params)) {
+    refuseParams(
+      params,
+      "a list with one value for each placeholder. Options are the third argument",
+    );
+  }
   return { text: statement, params };
 }
 

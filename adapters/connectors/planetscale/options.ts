@@ -39,7 +39,7 @@ export interface PlanetscaleOptions {
    * the query string are ignored, because the password identifies the branch. `http://` connects without TLS, for a
    * local simulator.
    */
-  readonly url?: string;
+  readonly url?: string | undefined;
   /** A host name with an optional port, such as `aws.connect.psdb.cloud`. The connector uses HTTPS. */
   readonly host?: string;
   /** The user name that PlanetScale issued with the password. */

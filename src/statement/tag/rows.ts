@@ -30,6 +30,7 @@ export function insert(given: object, ...allowed: readonly unknown[]): SqlFragme
   const clause = (columns: readonly string[], values: SqlFragment): SqlFragment =>
     sql`(${join(columns.map((name) => identifier(name)))}) values ${values}`;
   return withRewrite(clause(keys, tuples), (context) => {
+    refuseListedColumn(rows, allowed, keys, context);
     const columns = columnsOf(keys, context);
     if (context.dialect === "mysql") {
       return clause(columns, fragment(tuples.parts, tuples.values.map(forMysql)));
@@ -47,6 +48,7 @@ export function update(changes: object, ...allowed: readonly unknown[]): SqlFrag
   const assign = (columns: readonly string[], all: readonly unknown[]): SqlFragment =>
     join(columns.map((name, at) => sql`${identifier(name)} = ${all[at]}`));
   return withRewrite(assign(keys, values), (context) => {
+    refuseListedColumn([changes], allowed, keys, context);
     const columns = columnsOf(keys, context);
     if (context.dialect === "mysql") return assign(columns, values.map(forMysql));
     return columns === keys ? undefined : assign(columns, values);
@@ -120,6 +122,28 @@ function columnsOf(keys: readonly string[], { dialect, sender }: RenderContext):
   throw new UsageError(
     `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
   );
+}
+
+/** With `columnCase`, the list `["display_name"]` would leave out the value of `displayName` without an error. */
+function refuseListedColumn(
+  rows: readonly object[],
+  allowed: readonly unknown[],
+  keys: readonly string[],
+  { sender }: RenderContext,
+): void {
+  const columnOfKey = sender?.client.settings.columnOfKey;
+  if (!columnOfKey) return;
+  const listed = allowed.flat() as string[]; // `keysOf` has checked them
+  const unused = listed.filter((name) => name.includes("_") && !keys.includes(name));
+  if (unused.length === 0) return;
+  for (const key of new Set(rows.flatMap((row) => Object.keys(row)))) {
+    if (listed.includes(key) || !unused.includes(columnOfKey(key))) continue;
+    throw new UsageError(
+      `With columnCase, list the key ${
+        JSON.stringify(key)
+      } in sql.insert or sql.update, not the name of its column`,
+    );
+  }
 }
 
 /** MySQL accepts two assignments to one column, so a visitor's `is_admin` could replace the application's `isAdmin`. */

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
-import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { findHoldfastError, type Holdfast } from "../../../mod.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
@@ -74,6 +74,20 @@ describe.skipIf(whyNoCluster())("a failed write", () => {
       expect([error?.executed, error?.retryLater]).toEqual(["unknown", false]);
     });
   });
+
+  test.for([Pool, Client])(
+    "a Pool or a Client that has never connected has the same errors (%#)",
+    async (Class) => {
+      async function errorOf(change: Partial<URL>) {
+        const url = Object.assign(new URL(at.cluster.primary.url()), change);
+        const own = new Class({ connectionString: url.href });
+        onTestFinished(() => own.end());
+        return findHoldfastError(await own.connect().catch((one) => one));
+      }
+      expect((await errorOf({ port: String(await freePort()) }))?.retryLater).toBe(true);
+      expect((await errorOf({ pathname: "/other" }))?.retryLater).toBe(false);
+    },
+  );
 
   test("a commit that loses its reserved connection is found in the error of the rollback", async () => {
     const connection = await at.holdfast().reserve({ maxDurationMs: TIMEOUT_MS });

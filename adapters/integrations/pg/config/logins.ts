@@ -9,9 +9,11 @@
 
 import { wait } from "../../../../src/async/wait.ts";
 import type { ClientState, EndpointState } from "../../../../src/client/client-state.ts";
+import { UnavailableError } from "../../../../src/errors.ts";
 import { askOverAny } from "../../../../src/health/probes/ask-over-any-connection.ts";
 import { CREDENTIALS_FAILED, Failure } from "../../../../src/model/failure.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
+import { detailsOfFailure } from "../../../../src/outcomes/error-details.ts";
 import { constants } from "node:os";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Answer } from "../../../../src/model/result.ts";
@@ -229,8 +231,15 @@ const MESSAGES: Readonly<Record<string, string>> = {
   ERR_TLS_NOT_OFFERED: "The server does not support SSL connections",
 };
 
-function toConnectError(cause: Failure, { host, port }: Resolved): Error {
-  const { code = "" } = cause;
+/** The error of `pg`. Its `cause` is a holdfast error, as it is once the client has connected. */
+function toConnectError(failure: Failure, { host, port }: Resolved): Error {
+  const { code = "" } = failure;
+  const cause = new UnavailableError(failure.message, {
+    ...detailsOfFailure(failure),
+    kind: classifyFailure(failure, "postgres").kind,
+    attempts: 1,
+    cause: failure,
+  });
   const error = (message: string, fields?: object): Error =>
     Object.assign(new Error(message, { cause }), fields);
   if (MESSAGES[code] !== undefined) return error(MESSAGES[code]);
@@ -253,8 +262,8 @@ function toConnectError(cause: Failure, { host, port }: Resolved): Error {
     return error(`connect ${code} ${Object.values(place).join(":")}`, fields);
   }
   // The driver's message for a TLS error recommends options that a configuration of `pg` does not have.
-  const message = tlsMessages.get(cause) ?? cause.message;
-  return toFatalError(cause, cause) ?? error(message, { code: cause.code });
+  const message = tlsMessages.get(failure) ?? failure.message;
+  return toFatalError(failure, cause) ?? error(message, { code: failure.code });
 }
 
 /**

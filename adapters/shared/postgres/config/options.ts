@@ -70,7 +70,7 @@ export interface PostgresOptions {
    * connect timeouts, because holdfast's own apply. `channel_binding=require` raises TLS to `verify-full`, binds SCRAM
    * to the certificate if the server and the runtime support that, and refuses other password methods.
    */
-  readonly url?: string;
+  readonly url?: string | undefined;
   /** An alias of `url`, as in `pg`. */
   readonly connectionString?: string;
   /**

@@ -17,7 +17,7 @@ import { Inspector, kindOf, type Rules } from "../../../../src/ports/inspector.t
 export const UNSET = "undefined (is its environment variable set?)";
 
 /** Reads a URL or an options object. Never throws: unknown and mistyped options are dropped and added to `problems`. */
-export function readRawOptions<T extends { readonly url?: string }>(
+export function readRawOptions<T extends { readonly url?: string | undefined }>(
   given: unknown,
   rules: Rules<T>,
   problems: ConnectorProblem[],

@@ -73,6 +73,23 @@ describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
     },
   );
 
+  test("a column that is listed in place of its key is refused, unless no key stands for it", async () => {
+    const db = client(), row: Record<string, unknown> = { pointXY: 1, displayName: "Ann" };
+    const listed = ["pointXY", "display_name"];
+    for (
+      const one of [
+        sql`insert into people ${sql.insert(row, listed)}`,
+        sql`update people set ${sql.update(row, listed)}`,
+      ]
+    ) {
+      await expect(db.query(one)).rejects.toThrow('list the key "displayName"');
+    }
+    const { rows } = await db.sql`insert into people ${
+      sql.insert(row, ["pointXY", "das_übrige"])
+    } returning *`;
+    expect(rows).toMatchObject([{ pointXY: 1, displayName: null }]);
+  });
+
   test("an idempotency key from before the option was set is still the same work", async () => {
     await client().query(tokenTableSql("postgres"));
     for (const db of [client({}), client()]) {
