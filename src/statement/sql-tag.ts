@@ -38,6 +38,7 @@ export interface SqlTag {
   readonly raw: (text: string) => SqlFragment;
   /** An empty fragment, for the other branch of a condition. */
   readonly empty: SqlFragment;
+  // For one `Record<string, unknown>`, TypeScript infers a `T` without keys. Then any list of columns is accepted.
   /**
    * The columns and values of one object or many: `insert into users ${sql.insert(rows, ["name", "email"])}`.
    *
@@ -49,7 +50,9 @@ export interface SqlTag {
    */
   readonly insert: <T extends object>(
     rows: readonly T[] | T,
-    ...columns: Extract<keyof T, string>[] | [readonly Extract<keyof T, string>[]]
+    ...columns: Extract<keyof T, string>[] | [readonly Extract<keyof T, string>[]] | [
+      [keyof T] extends [never] ? readonly string[] : never,
+    ]
   ) => SqlFragment;
   /**
    * The assignments of an object: `update users set ${sql.update(changes, ["name", "email"])} where …`.

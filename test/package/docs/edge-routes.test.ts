@@ -66,7 +66,7 @@ test.skipIf(whyNoCluster()).each([
   "ep-main.eu-central-1.aws.neon.tech",
   "eu-central-1.pg.psdb.cloud",
 ])(
-  "at %s, the route of docs/neon.md writes and reads",
+  "at %s, the route of docs/neon.md writes and reads, and that of docs/vercel.md reads",
   async (host) => {
     const example = exampleOf("docs/neon.md", "holdfast/neon");
     await using cluster = await startCluster({
@@ -82,6 +82,10 @@ test.skipIf(whyNoCluster()).each([
     };
     const hosts = { [host]: double.port, [host.replace("ep-main", "api")]: double.port };
     expect(await addAndList(example, { env, hosts })).toEqual(NOTES);
+
+    const { route } = exampleOf("docs/vercel.md", "holdfast/neon");
+    const send = await deploy({ route, install: "" }, { env, hosts });
+    expect(JSON.parse(await (await send({ method: "GET" })).text())).toEqual(NOTES);
   },
 );
 

@@ -13,7 +13,6 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Aurora's reader endpoint needs a role.
   "docs/hosts.md": ["createHoldfast"],
   // Code and libraries that are written for `pg`.
-  "docs/connection-pool.md": ["holdfast/pg"],
   "docs/move-over.md": ["holdfast/pg"],
   "docs/types.md": ["holdfast/pg"],
   "docs/use-with.md": ["holdfast/pg"],

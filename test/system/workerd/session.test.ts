@@ -92,7 +92,7 @@ describe.skipIf(missing)(`a session per request in workerd ${missing ?? ""}`, ()
         await ask("store");
         const { error } = await ask(deed);
         expect(error).toMatchObject({ code: "USAGE", executed: "no" });
-        expect(error?.message).toMatch(/belongs to another request.+db\.session\(\{ ctx \}\)/);
+        expect(error?.message).toMatch(/belongs to another request.+sessionPerRequest/);
       },
     );
 
