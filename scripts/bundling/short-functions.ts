@@ -1,6 +1,6 @@
 /**
- * Writes a chunk's short functions of one `return` as arrow functions, which saves an application's bundle about 12 bytes
- * for each. Their names stay. Longer ones remain declarations, because V8 parses such an arrow's body in full when it
+ * Writes a chunk's short functions of one `return` as arrow functions, which makes an application's bundle
+ * smaller. Their names stay. Longer ones remain declarations, because V8 parses such an arrow's body in full when it
  * loads the file: with all functions as arrows, a start on Node took 25 ms more.
  *
  * @module

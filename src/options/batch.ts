@@ -6,8 +6,9 @@
 
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
-import type { Result, Row } from "../model/result.ts";
+import type { Result } from "../model/result.ts";
 import { kindOf, show } from "../ports/inspector.ts";
+import type { TypedFragment } from "../statement/sql-tag.ts";
 import type { StatementOwner } from "../statement/tag/fragment.ts";
 import { readSql, type Sql } from "./statement.ts";
 
@@ -23,20 +24,19 @@ export type BatchStatement = Sql | {
 /** The statements of a batch. A promise is that of a `db.sql`, which then does not run alone. */
 export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
 
-/** The row type that a statement of `db.sql` or `lazySql` declares; `never` if it declares none. */
-export type DeclaredRow<Statement> = Statement extends
-  Promise<{ readonly rows: readonly (infer R)[] } | readonly (infer R)[]>
-  ? string extends keyof R ? never : Extract<R, object>
+/** The row type that a statement declares with `sql<User>`; `never` if it declares none. */
+export type DeclaredRow<Statement> = Statement extends TypedFragment<infer R>
+  ? unknown extends R ? never : R
   : never;
 
-// Programs assign the results to a `Result[]`, and a list of another length to the same variable. So a row is also a `Row`,
-// and a list without row types is no tuple.
-/** The results of a batch. If a statement declares its row type, as `db.sql<User>` does, they are a tuple. */
+// Programs assign other results to the variable that holds those of texts, `db.sql<User>` or `lazySql`. With a tuple for
+// such lists, they would no longer compile.
+/** The results of a batch. If a statement declares its row type with the imported `sql<User>`, they are a tuple. */
 export type BatchResults<List extends BatchStatements> = [DeclaredRow<List[number]>] extends [never]
   ? Result[]
   : {
     -readonly [At in keyof List]: [DeclaredRow<List[At]>] extends [never] ? Result
-      : Result<DeclaredRow<List[At]> & Row>;
+      : Result<DeclaredRow<List[At]>>;
   };
 
 /**

@@ -12,15 +12,22 @@ import { insert, update } from "./tag/rows.ts";
 
 export type { SqlFragment };
 
+/** A fragment with the type of its rows, which a batch gives to its result. */
+export interface TypedFragment<R> extends SqlFragment {
+  /** Exists only for the compiler, and is never set. */
+  readonly rowType?: R;
+}
+
 /** The `sql` tag and its helper functions. */
 export interface SqlTag {
   /**
    * Makes a fragment from a template. A value that is a fragment becomes part of the text, every other value
-   * becomes a parameter. A `?` in a text with values is an operator, never a placeholder.
+   * becomes a parameter. A `?` in a text with values is an operator, never a placeholder. `sql<User>` declares the
+   * row type of a statement in a batch.
    *
    * Throws a `UsageError` when it is called as a plain function, because the text would not be safe.
    */
-  (strings: TemplateStringsArray, ...values: readonly unknown[]): SqlFragment;
+  <R = unknown>(strings: TemplateStringsArray, ...values: readonly unknown[]): TypedFragment<R>;
   /**
    * A quoted name in the dialect's own quotes: `sql.identifier("app", "users")` → `"app"."users"`. Throws a
    * `UsageError` without a name, or for a name that is empty or contains a NUL.

@@ -7,8 +7,9 @@ import type {
   Holdfast,
   LazySqlTag,
   Result,
-  Row,
   Session,
+  SqlFragment,
+  SqlTag,
   Transaction,
   TransactionOptions,
 } from "../../mod.ts";
@@ -48,20 +49,27 @@ interface User {
 }
 
 test("a list with a row type gives a tuple", () => {
-  type Results = [Result<User & Row>, Result, Result, Result<{ n: 1 } & Row>];
-  expectTypeOf((db: Holdfast, sql: LazySqlTag) =>
-    db.batch([db.sql<User>`a`, "b", db.sql`c`, sql<{ n: 1 }[]>`d`])
-  ).returns.resolves.toEqualTypeOf<Results>();
-  expectTypeOf((db: Session, sql: LazySqlTag) =>
-    db.transaction([sql<User>`a`, { text: "b" }, sql`c`, db.sql<{ n: 1 }>`d`] as const)
-  ).returns.resolves.toEqualTypeOf<Results>();
-  expectTypeOf((db: Session, ids: number[]) => db.batch(ids.map((id) => db.sql<User>`${id}`)))
-    .returns.resolves.toEqualTypeOf<Result<User & Row>[]>();
-  expectTypeOf<Results>().toExtend<Result[]>();
+  type Results = [Result<User>, Result, Result, Result<{ n: 1 }>];
+  expectTypeOf((db: Holdfast, sql: SqlTag) =>
+    db.batch([sql<User>`a`, "b", db.sql`c`, sql<{ n: 1 }>`d`])
+  )
+    .returns.resolves.toEqualTypeOf<Results>();
+  expectTypeOf((db: Session, sql: SqlTag) =>
+    db.transaction([sql<User>`a`, { text: "b" }, sql`c`, sql<{ n: 1 }>`d`])
+  )
+    .returns.resolves.toEqualTypeOf<Results>();
+  expectTypeOf((db: Session, sql: SqlTag, ids: number[]) =>
+    db.batch(ids.map((id) => sql<User>`${id}`))
+  )
+    .returns.resolves.toEqualTypeOf<Result<User>[]>();
+});
+
+test("a variable with a fragment of the tag takes any other fragment", () => {
+  expectTypeOf<SqlFragment>().toExtend<ReturnType<SqlTag>>();
 });
 
 test("a list without row types gives a list of any length", () => {
-  expectTypeOf((db: Holdfast) => db.batch(["a", db.sql`b`]))
+  expectTypeOf((db: Holdfast, sql: SqlTag) => db.batch(["a", db.sql`b`, sql`c`, sql.raw("d")]))
     .returns.resolves.toEqualTypeOf<Result[]>();
   expectTypeOf((db: Holdfast, list: BatchStatements) => db.batch(list))
     .returns.resolves.toEqualTypeOf<Result[]>();
@@ -80,6 +88,20 @@ test("a wrapper of batch() needs no row types", () => {
   expectTypeOf((db: Holdfast) => <List extends BatchStatements>(list: List): Promise<Result[]> =>
     db.batch(list)
   ).returns.toExtend<Wrapper>();
+  expectTypeOf(async <List extends BatchStatements>(db: Holdfast, list: List) => {
+    let results = await db.batch(list);
+    results = results.slice(1);
+    return results[0]?.rows[0]?.["id"];
+  }).toBeFunction();
   expectTypeOf(async <R>(db: Holdfast): Promise<Result[]> => await db.batch([db.sql<R>`a`]))
     .toBeFunction();
+});
+
+test("the results of db.sql<User> stay a list, to which other results can be assigned", () => {
+  expectTypeOf(async (db: Holdfast, lazy: LazySqlTag) => {
+    let results = await db.batch([db.sql<User>`a`]);
+    results.push(...await db.batch(["b"]));
+    results = await db.transaction([lazy<User>`c`, "d"]);
+    return results;
+  }).returns.resolves.toEqualTypeOf<Result[]>();
 });

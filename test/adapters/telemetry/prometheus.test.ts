@@ -99,20 +99,19 @@ describe("prometheusText()", () => {
 });
 
 describe("docs/monitoring.md", () => {
-  test("lists every metric with its labels, from which its type follows", async () => {
-    const page = readFileSync(join(ROOT, "docs/monitoring.md"), "utf8");
-    const written = (page.match(/(?<=`)holdfast_[^`]+/g) ?? []).map((metric) => {
-      if (/_total\b/.test(metric)) return `${metric} counter`;
-      return `${metric} ${metric.includes("quantile") ? "summary" : "gauge"}`;
-    });
+  test("lists every metric with its type, labels and help text", async () => {
+    const written = readFileSync(join(ROOT, "docs/monitoring.md"), "utf8")
+      .split("\n")
+      .filter((line) => line.startsWith("| `holdfast_"))
+      .map((line) => line.slice(1, -1).split("|").map((cell) => cell.trim()).join(" | "));
     const stats = await fullStats();
     const lines = prometheusText(stats).split("\n");
-    const real = familiesOf(stats).map(({ name, type }) => {
+    const real = familiesOf(stats).map(({ name, type, help }) => {
       const own = lines.filter((line) => line.startsWith(`${name}{`)).join("\n");
       const labels = new Set([...own.matchAll(/(\w+)="/g)].map(([, label]) => label));
-      const braces = labels.size > 0 ? `{${[...labels].join()}}` : "";
-      return `${name}${braces} ${type.toLowerCase()}`;
+      const words = [...labels].map((label) => `\`${label}\``).join(", ");
+      return `\`${name}\` | ${type.toLowerCase()} | ${words} | ${help}`;
     });
-    expect(written.toSorted()).toEqual(real.toSorted());
+    expect(written).toEqual(real);
   });
 });
