@@ -78,6 +78,35 @@ async function timersAfter(work: () => Promise<unknown>): Promise<number[]> {
   }
 }
 
+/**
+ * Resolves when a socket's read has ended in an ErrorResponse, a notification, the end of the stream or a reset: after the
+ * driver has reacted, but in the same turn of the event loop.
+ */
+async function unaskedInput(): Promise<void> {
+  const { prototype } = ReadableStreamBYOBReader;
+  const read = Reflect.get(prototype, "read");
+  const cancel = Reflect.get(prototype, "cancel");
+  const cancelled = new WeakSet();
+  await new Promise((resolve) => {
+    Object.assign(prototype, {
+      cancel(this: ReadableStreamBYOBReader) {
+        cancelled.add(this);
+        return cancel.call(this);
+      },
+      read(this: ReadableStreamBYOBReader, view: Uint8Array<ArrayBuffer>) {
+        const result = read.call(this, view);
+        const arrived = () => cancelled.has(this) || resolve(undefined);
+        void result.then(({ done, value }) => {
+          if (done || /^[EA]/.test(new TextDecoder().decode(value))) arrived();
+        }, arrived);
+        return result;
+      },
+    });
+  });
+  Object.assign(prototype, { read, cancel });
+  for (let microtask = 0; microtask < 50; microtask++) await Promise.resolve();
+}
+
 const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
   async everyKind({ db, section }) {
     await backend(db);
@@ -146,6 +175,30 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
       written.push(await section(() => terminate(admin, pid).then(() => write(db))));
     }
     return written;
+  },
+
+  async justEnded({ db, admin, section }) {
+    // The test ends the connection when it sees this row.
+    const pid = await backend(db);
+    const announced = admin.query("insert into seats values ($1)", [pid]);
+    await unaskedInput();
+    const written = await section(() => write(db));
+    await announced;
+    return written;
+  },
+
+  async justNotified({ db, admin, section }) {
+    const heard: string[] = [];
+    await db.listen("first", (payload) => void heard.push(payload));
+    // More than one read holds, so the section begins in the middle of a message.
+    const sent = admin.query(
+      "select pg_notify('first', repeat(n::text, 7000)) from generate_series(1, 9) as n",
+    );
+    await unaskedInput();
+    await section(() => db.listen("second", () => {}));
+    await sent;
+    while (heard.length < 9) await pass(5);
+    return heard.map((payload, index) => payload === String(index + 1).repeat(7000));
   },
 
   async timeout({ db, section }) {

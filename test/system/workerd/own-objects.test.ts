@@ -7,7 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { startEncrypted } from "../../package/guide/encrypted.ts";
-import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import {
+  type Cluster,
+  startProxy,
+  type TcpProxy,
+  until,
+  whyNoCluster,
+} from "../../support/cluster/mod.ts";
 import { CERTIFICATE, KEY } from "./certificate.ts";
 import type { Order } from "./own-objects-worker.ts";
 import type { Workerd } from "./workerd.ts";
@@ -82,6 +88,25 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
       await cluster.primary.query("truncate seats");
       expect(await run("terminated", order)).toEqual([1, 1, 1, 1]);
       expect(await cluster.primary.query("select from seats")).toHaveLength(4);
+    });
+
+    test.each<[string, (proxy: TcpProxy) => Promise<unknown>]>([
+      ["terminated", () => cluster.primary.query("select pg_terminate_backend(n) from seats")],
+      ["closed", (proxy) => proxy.behave({ kind: "acceptThenClose" }, "existing")],
+      ["reset", (proxy) => proxy.resetOpen()],
+    ])("a write completes if the section begins just as a connection is %s", async (_, end) => {
+      const seats = () => cluster.primary.query("select from seats");
+      await cluster.primary.query("truncate seats");
+      await using proxy = await startProxy(cluster.primary.port);
+      const written = run("justEnded", { ...order, urls: [proxy.via(cluster.primary.url())] });
+      await until(async () => (await seats()).length === 1, { what: "an idle connection" });
+      await end(proxy);
+      expect(await written).toBe(1);
+      expect(await seats()).toHaveLength(2);
+    });
+
+    test("listen() completes if the section begins just as notifications arrive", async () => {
+      expect(await run("justNotified", order)).toEqual(Array(9).fill(true));
     });
 
     test("a timeout ends a call", async () => {

@@ -127,12 +127,11 @@ export class WorkerSocket {
   destroy(error?: unknown): void {
     if (this.destroyed) return;
     this.destroyed = true;
-    const closed = (reason: unknown): void => {
-      if (reason !== undefined) this.#emit("error", reason);
-      this.#emit("close");
-    };
+    const report = (reason: unknown): void => this.#emit("error", reason);
     // In another request than the socket's, `close` throws.
-    this.#close().then(() => closed(error), closed);
+    void this.#close().catch(report).then(() => this.#emit("close"));
+    // The error does not wait for the close, or a call could take this connection in the meantime.
+    if (error !== undefined) void Promise.resolve(error).then(report);
   }
 
   async #close(): Promise<void> {
@@ -158,14 +157,17 @@ export class WorkerSocket {
     return { native, readable: native.readable, reader, writer: native.writable.getWriter() };
   }
 
-  async #read(): Promise<void> {
+  /** Reads until the socket is idle. `watched` is the first chunk, if the watch has read it. */
+  async #read(watched?: ReadableStreamReadResult<Uint8Array>): Promise<void> {
     if (this.#isReading) return;
     this.#isReading = true;
     const streams = this.#streams;
     try {
       this.#stopWatching();
-      while (!this.#isPaused && !this.destroyed && streams === this.#streams) {
-        const { done, value } = await streams.reader.read(new Uint8Array(this.#readBytes));
+      while ((watched || !this.#isPaused) && !this.destroyed && streams === this.#streams) {
+        const { done, value } = watched ??
+          await streams.reader.read(new Uint8Array(this.#readBytes));
+        watched = undefined;
         if (this.destroyed) return;
         if (done) {
           this.#emit("end");
@@ -174,7 +176,7 @@ export class WorkerSocket {
         const { buffer, byteOffset, length } = value;
         if (length === this.#readBytes) this.#readBytes = WORKER_READ_BYTES.later;
         if (length > 0) this.#emit("data", Buffer.from(buffer, byteOffset, length));
-        if (!this.destroyed && this.isIdle?.() === true) return this.#startWatching();
+        if (!this.destroyed && this.isIdle?.() === true) return this.#startWatching(length);
       }
     } catch (error) {
       this.destroy(error);
@@ -183,16 +185,16 @@ export class WorkerSocket {
     }
   }
 
-  #startWatching(): void {
+  #startWatching(lastChunkBytes: number): void {
     const watch: Watch = { since: performance.now() };
-    const read = (): void => {
-      if (this.#watch === watch) void this.#read();
-    };
+    const { first, later } = WORKER_READ_BYTES;
     this.#watch = watch;
-    this.#untilReadable(watch).then(read, read);
+    this.#readCopy(watch, lastChunkBytes < first ? first : later).catch((error) => {
+      if (this.#watch === watch) this.destroy(error);
+    });
   }
 
-  async #untilReadable(watch: Watch): Promise<void> {
+  async #readCopy(watch: Watch, bytes: number): Promise<void> {
     // A statement that follows at once needs no copy.
     await nextTurn();
     if (this.#watch !== watch) return;
@@ -201,8 +203,14 @@ export class WorkerSocket {
     const [readable, copy] = streams.readable.tee();
     streams.readable = readable;
     streams.reader = readable.getReader({ mode: "byob" });
-    watch.copy = copy.getReader({ mode: "byob" });
-    await watch.copy.read(new Uint8Array(WORKER_READ_BYTES.first));
+    const reader = watch.copy = copy.getReader({ mode: "byob" });
+    const chunk = await reader.read(new Uint8Array(bytes));
+    if (this.#watch !== watch) return;
+    // The two branches change places. A second read of this chunk could be held up by a section that begins now.
+    watch.copy = streams.reader;
+    streams.readable = copy;
+    streams.reader = reader;
+    await this.#read(chunk);
   }
 
   #stopWatching(): void {
