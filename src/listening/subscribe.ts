@@ -4,7 +4,7 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
+import { wait, type Waiting } from "../async/wait.ts";
 import { AbortedError, DeadlineError } from "../errors.ts";
 import type { ListeningScope } from "./state.ts";
 import { Subscriber } from "./subscriber.ts";
@@ -29,9 +29,11 @@ export async function subscribe(
   signal?.addEventListener("abort", abort);
   subscriber.onEnd = () => signal?.removeEventListener("abort", abort);
   subscriptions.add(subscriber);
-  await wait(subscriptions, undefined, timeoutMs, subscriber.started);
+  // The subscriber may move to another set, so the end of this one must not end the wait.
+  const place: Waiting = { runtime: scope.runtime, cancels: new Set(), over: false };
+  await wait(place, undefined, timeoutMs, subscriber.started);
   if (subscriber.state === "starting") {
-    const { lastError: cause } = subscriptions;
+    const { lastError: cause } = scope.subscriptions ?? subscriptions;
     const message = `The database did not listen within ${timeoutMs} ms (timeoutMs)` +
       (cause ? `. ${cause.message}` : "");
     void subscriptions.remove(subscriber, new DeadlineError(message, timeoutMs, { cause }));

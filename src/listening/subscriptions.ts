@@ -2,6 +2,9 @@
  * The subscriptions of one process or request, from the first `listen()` to the last `unlisten()`. Callers only change
  * which channels are wanted. One loop makes the connection listen on those, and replaces it when it is lost.
  *
+ * A critical section holds up a loop that waits for I/O from before it. A `listen()` in that section then begins another
+ * set, with its own connection: replacing the first connection would lose the notifications of its subscribers.
+ *
  * @module
  */
 
@@ -32,21 +35,40 @@ export class Subscriptions implements SubscriptionSet {
   over = false;
   lastError: HoldfastError | undefined;
   readonly #scope: ListeningScope;
+  /** The scope's sets that have not ended, this one among them. The last one takes new subscribers. */
+  readonly #sets: Set<Subscriptions>;
   readonly #byChannel = new Map<string, Set<Subscriber>>();
   /** The channels whose subscribers the connection has yet to be compared with. */
   readonly #changed = new Set<string>();
   #connection: ListeningConnection | undefined;
   #failures = 0;
   #foundWaking = false;
+  /** Whether the loop waits for something that a new subscriber cannot end: a login, an answer or a backoff. */
+  #isBusy = false;
   #running: Promise<void> | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(scope: ListeningScope) {
+  constructor(scope: ListeningScope, sets: Set<Subscriptions> = new Set()) {
+    this.#sets = sets.add(this);
     this.#scope = scope;
     this.runtime = scope.runtime;
   }
 
   add(subscriber: Subscriber): void {
+    if (this.#isBusy) this.#scope.heartbeat?.ifInside(() => this.#moveToNewerSet(subscriber));
+    this.#attach(subscriber);
+  }
+
+  #moveToNewerSet(subscriber: Subscriber): void {
+    if (subscriber.state !== "starting") return;
+    const last = [...this.#sets].at(-1);
+    const newer = last && last !== this ? last : new Subscriptions(this.#scope, this.#sets);
+    this.#scope.subscriptions = newer;
+    newer.#attach(subscriber);
+    void this.#detach(subscriber);
+  }
+
+  #attach(subscriber: Subscriber): void {
     const { channel } = subscriber;
     this.#byChannel.set(channel, (this.#byChannel.get(channel) ?? new Set()).add(subscriber));
     this.#noteChange(channel);
@@ -55,14 +77,19 @@ export class Subscriptions implements SubscriptionSet {
 
   /** Ends a subscription. For the last one, it resolves when the connection is closed. */
   async remove(subscriber: Subscriber, error?: HoldfastError): Promise<void> {
+    subscriber.end(error);
+    await Promise.all([...this.#sets].map((set) => set.#detach(subscriber)));
+  }
+
+  async #detach(subscriber: Subscriber): Promise<void> {
     const { channel } = subscriber;
     const subscribers = this.#byChannel.get(channel);
-    subscriber.end(error);
     if (subscribers?.delete(subscriber) !== true || subscribers.size > 0) return;
     this.#byChannel.delete(channel);
     if (this.#byChannel.size > 0) return this.#noteChange(channel);
     this.over = true;
-    this.#scope.subscriptions = undefined;
+    this.#sets.delete(this);
+    this.#scope.subscriptions = [...this.#sets].at(-1);
     cancelAll(this.cancels);
     await this.#running;
   }
@@ -70,7 +97,8 @@ export class Subscriptions implements SubscriptionSet {
   /** Ends all subscriptions. */
   async close(): Promise<void> {
     const error = new ClosedError("The client was closed before it listened");
-    await Promise.all(this.#subscribers().map((one) => this.remove(one, error)));
+    const subscribers = [...this.#sets].flatMap((set) => set.#subscribers());
+    await Promise.all(subscribers.map((one) => this.remove(one, error)));
   }
 
   #subscribers(channels: Iterable<string> = this.#byChannel.keys()): Subscriber[] {
@@ -85,6 +113,7 @@ export class Subscriptions implements SubscriptionSet {
 
   async #run(): Promise<void> {
     const { bus, usage } = this.#scope.client;
+    this.#isBusy = true;
     if (usage) usage.listens++;
     // In Workers an event may come from another request, which must not resolve a promise of this one.
     const stops = !this.runtime.persistentIO ? [] : [
@@ -141,7 +170,11 @@ export class Subscriptions implements SubscriptionSet {
       if (now >= connection.heartbeatAt) await connection.heartbeat();
       else if (this.#changed.size > 0) {
         await this.#apply(connection, this.#takeDifferences(connection));
-      } else await this.#pause(Math.min(CHECK_MS, connection.heartbeatAt - now));
+      } else {
+        this.#isBusy = false;
+        await this.#pause(Math.min(CHECK_MS, connection.heartbeatAt - now));
+        this.#isBusy = true;
+      }
     }
   }
 

@@ -3,7 +3,8 @@
 import { DurableObject, env } from "cloudflare:workers";
 import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
-import type { Holdfast } from "../../../mod.ts";
+import type { Holdfast, Subscription } from "../../../mod.ts";
+import { HEARTBEAT_MS } from "../../../src/client/heartbeat.ts";
 import { CONFIRMED_MS } from "../../../src/topology/rules/primary-contest.ts";
 
 /** The body of a request. */
@@ -105,6 +106,32 @@ async function unaskedInput(): Promise<void> {
   });
   Object.assign(prototype, { read, cancel });
   for (let microtask = 0; microtask < 50; microtask++) await Promise.resolve();
+}
+
+/** Listens on two channels in a long section, right after `before` has begun to listen on "first". */
+async function listenAfter(
+  { db, admin, section }: Scene,
+  before: (listen: (channel: string) => Promise<Subscription>) => unknown,
+): Promise<unknown> {
+  const heard: string[] = [];
+  const listens: Promise<Subscription>[] = [];
+  const listen = (channel: string) => {
+    const onError = () => heard.push("error");
+    const listening = db.listen(channel, () => heard.push(channel), { onError, timeoutMs: 20_000 });
+    listens.push(listening);
+    return listening;
+  };
+  await before(listen);
+  await section(() => Promise.all([listen("second"), listen("third"), pass(2 * HEARTBEAT_MS)]));
+  await Promise.all(listens);
+  await admin.query("notify first; notify second; notify third");
+  while (heard.length < 3) await pass(5);
+  const { rows } = await admin.query(
+    "select pid from pg_stat_activity where query ~ '^(un)?listen'",
+  );
+  await db.close();
+  for (const { pid } of rows) await untilGone(admin, pid);
+  return { heard: heard.sort(), connections: rows.length };
 }
 
 const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
@@ -221,6 +248,14 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
     while (!heard.has("second")) await pass(5);
     return "received";
   },
+
+  listenWhenIdle: (scene) => listenAfter(scene, (listen) => listen("first")),
+  listenDuringLogin: (scene) => listenAfter(scene, (listen) => void listen("first")),
+  listenDuringStatement: (scene) =>
+    listenAfter(scene, async (listen) => {
+      await listen("first");
+      await (await listen("other")).unlisten();
+    }),
 
   async pg({ section }) {
     const pool = new Pool({ connectionString: env["URL"] as string });

@@ -117,6 +117,14 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
       expect(await run("listen", order)).toBe("received");
     });
 
+    test.each([
+      ["uses the listening connection if that is idle", "listenWhenIdle", 1],
+      ["opens a second connection if the first is logging in", "listenDuringLogin", 2],
+      ["opens a second connection if the first awaits an answer", "listenDuringStatement", 2],
+    ])("listen() %s", async (_, name, connections) => {
+      expect(await run(name, order)).toEqual({ heard: ["first", "second", "third"], connections });
+    });
+
     test("holdfast/pg writes", async () => {
       expect(await run("pg", order)).toEqual([1, 1, 1]);
     });
