@@ -29,6 +29,11 @@ const MAX_FIRST_ATTEMPTS = 3;
 /** The most channels in one message (our choice). */
 const MAX_BATCH = 500;
 
+/** Outside the class: if that names itself, TypeScript emits an assignment that keeps it in every bundle. */
+function anotherSet(scope: ListeningScope, sets: Set<Subscriptions>): Subscriptions {
+  return new Subscriptions(scope, sets);
+}
+
 export class Subscriptions implements SubscriptionSet {
   readonly runtime: Runtime;
   readonly cancels: CancelSet = new Set();
@@ -62,7 +67,7 @@ export class Subscriptions implements SubscriptionSet {
   #moveToNewerSet(subscriber: Subscriber): void {
     if (subscriber.state !== "starting") return;
     const last = [...this.#sets].at(-1);
-    const newer = last && last !== this ? last : new Subscriptions(this.#scope, this.#sets);
+    const newer = last && last !== this ? last : anotherSet(this.#scope, this.#sets);
     this.#scope.subscriptions = newer;
     newer.#attach(subscriber);
     void this.#detach(subscriber);
