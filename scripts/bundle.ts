@@ -22,10 +22,8 @@ import { parseSync } from "rolldown/utils";
 import { entries } from "./api.ts";
 import { BUN_PRAGMA } from "./bundling/bun-pragma.ts";
 import { addCompileHints, readHints } from "./bundling/compile-hints.ts";
-import { DECLARATION_ORDER } from "./bundling/declaration-order.ts";
 import { LINE_BREAKS } from "./bundling/line-breaks.ts";
 import { addPureAnnotations } from "./bundling/pure-annotations.ts";
-import { SHORT_FUNCTIONS } from "./bundling/short-functions.ts";
 import { ROOT } from "./step.ts";
 
 /** The name of an entry's files: `mod` for `.`, `neon` for `./neon`. */
@@ -46,7 +44,7 @@ export async function bundleInto(folder: string): Promise<void> {
     folder,
     {
       input: { ...input, command },
-      plugins: [annotations(folder), SHORT_FUNCTIONS, DECLARATION_ORDER, LINE_BREAKS, BUN_PRAGMA],
+      plugins: [annotations(folder), LINE_BREAKS, BUN_PRAGMA],
     },
     {
       dir: join(folder, "bundled"),
