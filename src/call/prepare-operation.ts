@@ -190,6 +190,7 @@ class CallOperation implements Operation {
   attempts = 0;
   reroutes = 0;
   waits = 0;
+  waitedMs = 0;
   lostAttempts = 0;
   declare breaks;
   ticket = undefined;

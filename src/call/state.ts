@@ -294,6 +294,8 @@ export interface Operation {
   reroutes: number;
   /** The failed attempts after which the call waited for an endpoint: they use up no retry. */
   waits: number;
+  /** How long it has waited for the end of an outage. */
+  waitedMs: number;
   /** The attempts that failed after the statement was sent. */
   lostAttempts: number;
   /** The connections that broke under the call, or under the transaction that it belongs to. */
@@ -366,6 +368,8 @@ export interface CallHooks {
     operation: Operation,
     failed: FailedAttempt,
   ): MissingFacts | undefined;
+  /** What the error of a call that no endpoint has served says about waiting; empty: nothing. */
+  describeWait(client: CallClient, operation: Operation): string;
   /** An endpoint refused a write as read-only. Rejects with `cause()` if there is no other primary, or session, to try. */
   reroute(
     client: CallClient,

@@ -194,7 +194,9 @@ function errorOfKind(
     /(?=\. [A-Z])|$/,
     () => ` ${where}; no further attempt, because ${because}`,
   );
-  return new UnavailableError(worded(text) + passedOver(operation.scope.client), facts);
+  const { client } = operation.scope;
+  const wait = client.hooks.describeWait(client, operation);
+  return new UnavailableError(worded(text + wait) + passedOver(client), facts);
 }
 
 function exhaustedMessage({ failure, earlier, message }: LastAttempt): string {
@@ -244,7 +246,8 @@ export function noEndpointError(
     kind: lastError?.kind,
     ...detailsOfLastError(lastError),
   };
-  const map = describeEndpoints(client, among);
+  const wait = client.hooks.describeWait(client, operation);
+  const map = describeEndpoints(client, among) + wait;
   if (nowhere.because === "circuits") {
     // The call has waited for an answer, and the failures were too few to open the circuit.
     if (among.some((one) => describeNow(client, one).phase === "closed")) {
@@ -254,10 +257,8 @@ export function noEndpointError(
       );
     }
     return new CircuitOpenError(
-      `Every endpoint that may serve this ${operation.work} has an open circuit: ${map}. ` +
-        (nowhere.retryAfterMs === undefined
-          ? "It is held open by hand until release()"
-          : `The next trial is due in ${Math.ceil(nowhere.retryAfterMs)} ms`),
+      `Every endpoint that may serve this ${operation.work} has an open circuit: ${map}` +
+        nextTrial(operation, nowhere.retryAfterMs),
       { ...facts, retryAfterMs: nowhere.retryAfterMs },
     );
   }
@@ -268,7 +269,7 @@ export function noEndpointError(
     const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${lastErrorOf(unasked)?.message}`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
-    return new UnavailableError(among.length === 1 ? cause : cause + others, facts);
+    return new UnavailableError(among.length === 1 ? cause + wait : cause + others, facts);
   }
   return new NoEndpointError(
     `There is no suitable endpoint: ${wanted} is needed; endpoints: ${map}${
@@ -276,6 +277,12 @@ export function noEndpointError(
     }`,
     facts,
   );
+}
+
+/** While a call waits, health checks try the server, whenever its circuit would admit a trial. */
+function nextTrial({ waitedMs }: Operation, retryAfterMs: number | undefined): string {
+  if (retryAfterMs === undefined) return ". It is held open by hand until release()";
+  return waitedMs > 0 ? "" : `. The next trial is due in ${Math.ceil(retryAfterMs)} ms`;
 }
 
 /** What to do if a primary is needed, and every endpoint has the role of a replica. */

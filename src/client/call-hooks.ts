@@ -6,12 +6,9 @@
  */
 
 import type { CallHooks } from "../call/state.ts";
-import { missingEndpoint } from "../failover/waiting/missing-endpoint.ts";
-import {
-  waitAfterFailure,
-  waitBeforeSelection,
-  waitWithoutEndpoint,
-} from "../failover/waiting/choose-policy.ts";
+import { missingAfterFailure, missingEndpoint } from "../failover/waiting/missing-endpoint.ts";
+import { describeWait, missingRecordedAnswer } from "../failover/waiting/reached.ts";
+import { waitBeforeSelection, waitWithoutEndpoint } from "../failover/waiting/choose-policy.ts";
 import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
 import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
@@ -24,9 +21,10 @@ const CALL_HOOKS: CallHooks = {
       ? missingEndpoint(client, operation, waitBeforeSelection(client, operation))
       : undefined,
   nowhere: (client: FailoverClient, operation: FailoverOperation, nowhere) =>
-    missingEndpoint(client, operation, waitWithoutEndpoint(client, operation, nowhere)),
-  afterFailure: (client: FailoverClient, operation: FailoverOperation, failed) =>
-    missingEndpoint(client, operation, waitAfterFailure(client, operation, failed), failed.toError),
+    missingEndpoint(client, operation, waitWithoutEndpoint(client, operation, nowhere)) ??
+      missingRecordedAnswer(client, operation),
+  afterFailure: missingAfterFailure,
+  describeWait,
   reroute,
   ended(scope, { ticket, now }) {
     const { client } = scope;

@@ -219,6 +219,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     stalledSince: undefined,
     lastFailure: undefined,
     unavailableReason: undefined,
+    hasReportedRestart: false,
     outage: undefined,
     isCheckRequested: false,
     downSince: undefined,

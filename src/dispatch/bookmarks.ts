@@ -29,6 +29,7 @@ import {
 } from "../errors.ts";
 import { availablePrimary } from "../failover/waiting/primary-availability.ts";
 import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/bookmark.ts";
+import { messageOf } from "../model/failure.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import { mayHaveReplayed } from "../topology/replication-positions.ts";
 import type { Signer } from "../ports/signer.ts";
@@ -241,7 +242,10 @@ export class Bookmarks {
           mayOnlyRead: false,
         };
         await query(scope, call, true).catch((cause: unknown) => {
-          throw cause instanceof AbortedError || cause instanceof ClosedError ? cause : error;
+          if (cause instanceof AbortedError || cause instanceof ClosedError) throw cause;
+          // The cause says how long the call has waited, and what to do.
+          const { kind, message } = error;
+          throw new UnavailableError(`${message}. ${messageOf(cause)}`, { kind, cause });
         });
       }
     }

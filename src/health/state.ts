@@ -214,6 +214,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
   lastFailure: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
   unavailableReason: LastError | undefined;
+  /** Whether it has ever said that it is starting or shutting down. In between it refuses connections. */
+  hasReportedRestart: boolean;
   /** The outage that calls wait for; `undefined`: there was none. */
   outage: Outage | undefined;
   /** The probes of all requests. */

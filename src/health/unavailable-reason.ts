@@ -7,6 +7,7 @@
  */
 
 import { CREDENTIALS_FAILED } from "../model/failure.ts";
+import { showsRestart } from "../outcomes/restart.ts";
 import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
@@ -22,6 +23,7 @@ export interface ReportedError extends LastError {
 export function recordError(endpoint: HealthEndpoint, error: ReportedError): void {
   endpoint.lastError = error;
   endpoint.unavailableReason = error;
+  endpoint.hasReportedRestart ||= showsRestart(error.message, error.fields);
 }
 
 /**

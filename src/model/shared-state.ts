@@ -184,7 +184,7 @@ export interface EndpointSnapshot {
   readonly follows?: FollowedTimeline;
   /** @internal It is the primary, or is barred. `number` rises with each decision. */
   readonly decision?: SentDecision & { readonly number: number };
-  /** @internal Of the primary: the time since a process last had an answer. */
+  /** @internal The time since a process last had an answer. */
   readonly answeredAgoMs?: number;
   /** @internal As in a report. */
   readonly aloneForMs?: number;

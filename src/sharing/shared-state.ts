@@ -97,6 +97,12 @@ export function entryOf({ cached }: SharedState, id: string): CachedEndpoint | u
   return cached?.endpoints.find((one) => one.id === id);
 }
 
+/** Whether the store knows of an answer of the endpoint. An earlier release's coordinator shows that only by the role. */
+export function hasRecordedAnswer(sharedState: SharedState, id: string): boolean {
+  const entry = entryOf(sharedState, id);
+  return (entry?.answeredAt ?? entry?.role) !== undefined;
+}
+
 /** Whether the store has not failed since its last answer. */
 export function isStoreWell({ circuit }: SharedState): boolean {
   return circuit.phase === "closed" && circuit.failures === 0;

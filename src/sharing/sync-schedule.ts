@@ -20,7 +20,7 @@ import {
 } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { hasLagNews, measureLag, reportLagNews, unconfirmedStops } from "./shared-lag.ts";
-import { newsDueAt, sync } from "./sync.ts";
+import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -148,6 +148,7 @@ export function syncWithCall(scope: SharingScope, now: number, answeredBy?: Heal
     answeredBy.suspicion = undefined;
     syncSoon(client, sharedState);
   }
+  if (answeredBy && isFirstAnswer(sharedState, answeredBy)) syncSoon(client, sharedState);
   const isUrgent = sharedState.hasNews && !client.runtime.persistentIO;
   if (isUrgent || isSyncDue(client, sharedState, now)) {
     scope.keep(syncAndFollowUp(scope, sharedState));

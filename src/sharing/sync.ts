@@ -20,7 +20,9 @@ import { buildReport } from "./build-report.ts";
 import { applySnapshot } from "./apply-shared-state.ts";
 import { forgetOldLag } from "./shared-lag.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
-import { noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { answeredAt } from "../topology/split-brain.ts";
+import { hasRecordedAnswer, noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
@@ -63,6 +65,10 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
         : nextSyncAt(clock.now(), nextSyncMs, random()),
       trialsDueAt(sharedState, clock.now(), random()),
     );
+    // With a distant store, the first call has ended by now.
+    sharedState.hasNews ||= [...client.endpoints.values()].some((one) =>
+      isFirstAnswer(sharedState, one)
+    );
     if (sharedState.hasNews) sharedState.dueAt = newsDueAt(client, sharedState);
   } catch (error) {
     fail(client, sharedState, error);
@@ -70,6 +76,16 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     if (sharedState.syncingSince === startedAt) sharedState.syncingSince = undefined;
     client.checkFaults?.();
   }
+}
+
+/**
+ * Whether the store has yet to learn that the endpoint answers, so that new clients wait for it in an outage. Only a new
+ * client makes a sync for that, and only one: it may end before its regular report.
+ */
+export function isFirstAnswer(sharedState: SharedState, endpoint: HealthEndpoint): boolean {
+  const { counts, cached } = sharedState;
+  return counts.syncs === 1 && cached !== undefined && answeredAt(endpoint) > -Infinity &&
+    !hasRecordedAnswer(sharedState, endpoint.id);
 }
 
 /**

@@ -9,7 +9,7 @@ import { pause } from "../../shared/web/wait.ts";
 import { encodeCluster, readReport } from "../../../src/sharing/rules/codec.ts";
 import { stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
-import type { Cluster } from "../../../src/sharing/rules/state.ts";
+import type { Cluster, SharedEndpoint } from "../../../src/sharing/rules/state.ts";
 import { StoreError } from "../../../src/errors.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../src/model/cluster-rules.ts";
@@ -117,11 +117,12 @@ export function workersKv(
     );
     const context = { now, step: { random, rules } };
     const after = mergeReport(cluster, report, context);
+    const own = stateFor(after, { type: "report", report });
     if (isWorthRecording(cluster, after, now, rules)) {
       local = { cluster: after, at: now };
-      isUnwritten = true;
+      // A first report only names the servers. Its write would block that of their first answer, a moment later.
+      isUnwritten ||= isClaim || own.endpoints.some(hasFinding);
     }
-    const own = stateFor(after, { type: "report", report });
     const snapshot = withTrials(snapshotOf(own, now, rules), report, context);
     if (!isUnwritten) return snapshot;
     // A change within a second of the last write waits for a later sync, and `nextSyncMs` asks for that. `Math.abs`
@@ -156,6 +157,13 @@ export function workersKv(
       write: (snapshot) => write("copy", writeCopy(snapshot, epochMs())),
     },
   };
+}
+
+function hasFinding(
+  { answeredAt, role, lag, suspicion, accusers, circuit }: SharedEndpoint,
+): boolean {
+  return (answeredAt ?? role ?? lag ?? suspicion ?? accusers[0]) !== undefined ||
+    circuit.phase !== "closed";
 }
 
 /** How long the local state may override a stale KV read. After a minute, a write is either visible or overwritten. */

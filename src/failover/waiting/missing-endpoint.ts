@@ -26,7 +26,9 @@ import {
   returnTicket,
 } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait, WaitingCall } from "../state.ts";
-import type { MissingFacts } from "../../call/state.ts";
+import type { FailedAttempt, MissingFacts } from "../../call/state.ts";
+import { mayRunAgain, waitAfterFailure } from "./choose-policy.ts";
+import { missingRecordedAnswer } from "./reached.ts";
 
 /** Requests share no promise, so each reads the queue. After this many in it, the next as many do so less often (our choice). */
 const EAGER_REQUESTS = 100;
@@ -64,6 +66,23 @@ export function missingEndpoint(
   );
 }
 
+/** What a call waits for after a failed attempt, in place of a retry or its error. */
+export function missingAfterFailure(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  failed: FailedAttempt,
+): MissingFacts | undefined {
+  const join = (): MissingFacts | undefined =>
+    missingEndpoint(client, operation, waitAfterFailure(client, operation, failed), failed.toError);
+  const missing = join();
+  if (missing || !failed.isLast || !mayRunAgain(client, operation, failed)) return missing;
+  return missingRecordedAnswer(client, operation, () => {
+    const next = join();
+    if (!next) throw failed.toError();
+    return next;
+  });
+}
+
 function waitInQueue(
   client: FailoverClient,
   call: WaitingCall,
@@ -84,7 +103,11 @@ function waitInQueue(
   }
   if (call.needsPrimary) admitToPrimary(client);
   const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
-  const review = (end: WaitEnd) => leave(client, call, end, cause);
+  const since = operation.now;
+  const review = (end: WaitEnd): Promise<void> | undefined => {
+    if (isCounted(policy)) operation.waitedMs += operation.now - since;
+    return leave(client, call, end, cause);
+  };
   const next = (): MissingFacts => {
     if (requestWatchdog) runRoundIfDue(client, call);
     const limitMs = Math.max(0, call.until - client.runtime.clock.now());

@@ -12,7 +12,6 @@ import {
   type Snapshot,
 } from "../../model/shared-state.ts";
 import type { ClusterRules } from "../../model/cluster-rules.ts";
-import { isForPrimary } from "../../model/decision.ts";
 import { size, spreadMs } from "./fleet.ts";
 import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
@@ -87,7 +86,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
     ...(follows && { follows }),
     ...(decision && { decision: withAge(decision, now) }),
-    ...(isForPrimary(decision) && answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
+    ...(answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
     ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),

@@ -1,0 +1,73 @@
+/**
+ * Tells an outage from a wrong address. Calls wait only for a server that was reached: by this client, or by another one
+ * that shares its store.
+ *
+ * @module
+ */
+
+import { throwIfEnded } from "../../call/prepare-operation.ts";
+import type { MissingFacts } from "../../call/state.ts";
+import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
+import { isReached } from "../../pool/reached.ts";
+import { hasRecordedAnswer } from "../../sharing/shared-state.ts";
+import { answeredAt } from "../../topology/split-brain.ts";
+import { RECOVERY, waitEndsAt } from "../rules/wait-policies.ts";
+import type { FailoverClient, FailoverOperation } from "../state.ts";
+
+/** Whether a database is known to be at the endpoint's address. */
+export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndpoint): boolean {
+  // A late replica has told its position, although it has served no call.
+  if (answeredAt(endpoint) > -Infinity || endpoint.positions.size > 0 || isReached(endpoint)) {
+    return true;
+  }
+  // Neither a restart nor another client's answer shows that this client's password is right.
+  if (isLoginError(lastErrorOf(endpoint))) return false;
+  return endpoint.hasReportedRestart ||
+    (sharedState !== undefined && hasRecordedAnswer(sharedState, endpoint.id));
+}
+
+/** Whether calls would wait for an endpoint that fails, if only one had ever been reached. */
+function isUnreached(client: FailoverClient): boolean {
+  const all = [...client.endpoints.values()];
+  const errors = all.flatMap((one) => lastErrorOf(one) ?? []);
+  return client.waitQueue.limits.waitsForRecovery && !all.some((one) => wasReached(client, one)) &&
+    errors.some(({ kind }) => kind === "unavailable" || kind === "disconnected") &&
+    !errors.some(isLoginError);
+}
+
+/**
+ * For a call that is about to fail: waits for a store that is slower than the call's attempts, and may know the server.
+ * `undefined`: there is nothing to wait for.
+ *
+ * @param afterwards what the call waits for next; without it, the call selects again
+ */
+export function missingRecordedAnswer(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  afterwards?: () => MissingFacts,
+): MissingFacts | undefined {
+  const until = Math.min(waitEndsAt(RECOVERY, operation, Infinity), operation.connectBy);
+  const isAwaited = (): boolean =>
+    client.sharedMonitoring?.isLoading() === true && operation.now + POLL_MS < until &&
+    isUnreached(client);
+  if (!isAwaited()) return undefined;
+  const missing: MissingFacts = {
+    lacks: "sharedState",
+    limitMs: POLL_MS,
+    review(end) {
+      throwIfEnded(operation, end, "while the call waited for the store");
+      return isAwaited() ? missing : afterwards?.();
+    },
+  };
+  return missing;
+}
+
+/** A sentence for the error of a call that no endpoint has served: that it has waited, or how to make it wait. */
+export function describeWait(client: FailoverClient, { waitedMs }: FailoverOperation): string {
+  if (waitedMs > 0) return `. The call waited ${Math.round(waitedMs)} ms for a server in vain`;
+  if (client.waitQueue.limits.expectsFailover || !isUnreached(client)) return "";
+  return ". The call did not wait, because no server is known to have answered there: check the address, or set " +
+    "buffer.windowMs to wait anyway";
+}
