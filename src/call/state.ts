@@ -344,6 +344,8 @@ export interface CallHooks {
   nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): MissingFacts | undefined;
   /** For the option `hedge`. */
   readonly hedging?: Hedging;
+  /** An endpoint was selected, and the store may have barred it. After a wait the call selects again. */
+  checkRecord?(endpoint: HealthEndpoint, operation: Operation): MissingFacts | undefined;
   /** An endpoint was selected for a call whose bookmark is not checked yet. After a wait the call selects again. */
   checkBookmark?(endpoint: HealthEndpoint, operation: Operation): MissingFacts | undefined;
   /** A connection was found, and a statement with a bookmark is about to be sent on it. */

@@ -36,6 +36,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
+import { whyNoStandIn } from "../topology/rules/stand-in.ts";
 import { whyPassedOver } from "../topology/rules/system-identifier.ts";
 import { describeNow } from "../health/server-description.ts";
 
@@ -323,13 +324,16 @@ export function describeEndpoints(
   }).join(", ") + passedOver(client);
 }
 
-/** A sentence for each server that runs as a primary, but may be one of another database. */
+/** A sentence for each server that runs as a primary, but was replaced, or may be one of another database. */
 function passedOver({ endpoints, topology }: CallClient): string {
   return [...endpoints.values()].map((endpoint) => {
-    const why = whyPassedOver(topology, endpoint.member);
+    const foreign = whyPassedOver(topology, endpoint.member);
+    const why = foreign === undefined
+      ? whyNoStandIn(topology, endpoint.member)
+      : `${foreign}. Check the addresses`;
     if (why === undefined) return "";
     const name = `Endpoint "${endpoint.id}"${atAddress(endpoint)}`;
-    return `. ${name} runs as a primary, but was passed over: ${why}. Check the addresses`;
+    return `. ${name} runs as a primary, but was passed over: ${why}`;
   }).join("");
 }
 

@@ -8,6 +8,8 @@ import { primaryOf } from "../topology/rules/members.ts";
 import { declaredId } from "../model/endpoint.ts";
 import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
+import { startBackgroundTasks } from "../client/background-tasks.ts";
+import { isFresh } from "../sharing/shared-state.ts";
 import { publish } from "../sharing/broadcast-command.ts";
 import {
   type ChangeOptions,
@@ -38,9 +40,15 @@ export async function changePrimary(
     throw new UsageError(`Endpoint "${to}" is being removed: it cannot become the primary`);
   }
   const source = endpointOf(client, from);
-  const primary = primaryOf(client.topology)?.endpoint.id;
+  const assumed = primaryOf(client.topology)?.endpoint.id;
   return await inScope(client, async (scope) => {
-    const isOther = primary !== undefined && declaredId(primary) !== from;
+    // A new client knows neither the recorded primary nor the barred servers.
+    if (client.sharedState && !isFresh(client.sharedState, client.runtime.clock.now())) {
+      startBackgroundTasks(client);
+      await client.refreshSharedState?.(scope, true);
+    }
+    const primary = primaryOf(client.topology)?.endpoint.id;
+    const isOther = [assumed, primary].every((id) => id !== undefined && declaredId(id) !== from);
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
     }

@@ -16,6 +16,7 @@ import {
 import type { AlertChange } from "../observability/rules/alerts.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
+import { missingRecord } from "../sharing/await-record.ts";
 import { awaitSharedState, missingSharedState } from "../sharing/cold-start.ts";
 import { lastReport, outlastReport } from "../sharing/last-report.ts";
 import { returnLease } from "../sharing/monitor-lease.ts";
@@ -181,6 +182,7 @@ export const sharing: Sharing = {
   callHooks: ({ sharedState }) =>
     sharedState === undefined ? {} : {
       begin: missingSharedState,
+      checkRecord: missingRecord,
       ended(scope: SharingScope, { now, endpoint }) {
         syncWithCall(scope, now, endpoint);
         outlastReport(scope, sharedState);

@@ -18,6 +18,7 @@ import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasEvidence } from "../topology/rules/primary-contest.ts";
 import { isInReadOnlyMode, runningPrimaries } from "../topology/rules/members.ts";
+import { absentSuccessor } from "../topology/rules/stand-in.ts";
 import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
@@ -46,6 +47,12 @@ export async function changePrimary(
   const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
     runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
   const mayChoose = (): boolean => isNewer(to, from) || mayTakeRoleBack(client, to, isFailback);
+  if (!isFailback && to.member.bar && await mayStandIn(scope, from, to)) {
+    const report = await switchRoles(true);
+    // Its next report makes the choice a decision, which the store records.
+    await requestCheck(scope, to);
+    return report;
+  }
   if (!canRunClusterPlan(client, from, to)) {
     const isChoice = arePrimaries(client, from, to) && mayChoose();
     return { ...await switchRoles(isChoice && !isNewer(to, from)), isChoice };
@@ -83,6 +90,19 @@ export async function changePrimary(
     scope.keep(reconcile(client));
     sessions.close();
   }
+}
+
+/** Whether `to` is a replaced primary that runs while `from` does not answer. To choose it needs no rights. */
+async function mayStandIn(
+  scope: FailoverScope,
+  from: FailoverEndpoint,
+  to: FailoverEndpoint,
+): Promise<boolean> {
+  const asked = from.member.absence ? [to] : [from, to];
+  await Promise.all(asked.map((one) => requestCheck(scope, one)));
+  const { member, member: { claim, absence } } = to;
+  return claim !== undefined && !absence &&
+    absentSuccessor(scope.client.topology, member) === from.member;
 }
 
 function canRunClusterPlan(

@@ -182,7 +182,7 @@ export interface HealthClient extends TopologyClient {
   /** `undefined`: this process does all its probes itself. */
   sharedMonitoring: SharedMonitoring | undefined;
   /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
-  awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
+  awaitSharedState?(scope: HealthScope, how?: "join" | "record"): Promise<void> | undefined;
   /** `undefined`: the client has not been used yet. */
   usage: ClientUse | undefined;
   /** `undefined`: the client knows of no platform that suspends it (`client/suspension.ts`). */

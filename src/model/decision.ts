@@ -56,9 +56,18 @@ export interface Decision<Reason = PrimaryReason | BarReason> extends History {
   readonly isListedAsReplica?: boolean;
 }
 
+/** A server's counters of writes. If one of them is the same later, it has taken no write in between. */
+export interface WriteCounts {
+  readonly transactions: number;
+  /** A hash of its count of changed rows. */
+  readonly rows?: string;
+}
+
 /** Who the primary is. */
 export interface PrimaryDecision extends Decision<PrimaryReason> {
   readonly id: string;
+  /** Of a replaced primary that stands in for its successor: its counters before it got calls. */
+  readonly baseline?: WriteCounts | undefined;
 }
 
 export function isBar(

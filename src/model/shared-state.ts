@@ -11,7 +11,7 @@
  * @module
  */
 
-import type { Decision } from "./decision.ts";
+import type { Decision, WriteCounts } from "./decision.ts";
 import type { Role } from "./endpoint.ts";
 
 /** The version of the format. It rises only when older versions would misread the new one. */
@@ -119,6 +119,8 @@ export interface EndpointReport {
   readonly decision?: SentDecision;
   /** @internal For how long it has been the only running primary, without having been followed. */
   readonly aloneForMs?: number;
+  /** @internal With `aloneForMs`, of a replaced primary. */
+  readonly baseline?: WriteCounts;
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
   /** The result of a half-open trial that this process had claimed. */
@@ -188,6 +190,8 @@ export interface EndpointSnapshot {
   readonly answeredAgoMs?: number;
   /** @internal As in a report. */
   readonly aloneForMs?: number;
+  /** @internal */
+  readonly baseline?: WriteCounts;
   /** The trial under way, and the reporter that was granted it. */
   readonly trial?: { readonly token: number; readonly by: string };
   /** The reason, in a few words. */

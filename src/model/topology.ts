@@ -7,7 +7,7 @@
  * @module
  */
 
-import type { BarReason, Decision, PrimaryDecision } from "./decision.ts";
+import type { BarReason, Decision, PrimaryDecision, WriteCounts } from "./decision.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { ObservedRole } from "./role-event.ts";
 import type { RoleReport } from "./role-report.ts";
@@ -193,8 +193,14 @@ export interface Topology {
   readonly seenByOthers?: {
     /** Other clients reach the primary. That finding is valid until this time. */
     readonly primaryUntil?: number;
+    /** When another client last had an answer of the primary, if that was after this client lost it. */
+    readonly primaryAt?: number;
     /** Other clients have found this server to be the only running primary. */
-    readonly alone?: { readonly id: string; readonly since: number };
+    readonly alone?: {
+      readonly id: string;
+      readonly since: number;
+      readonly baseline?: WriteCounts | undefined;
+    };
   } | undefined;
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
   readonly vacantSince?: number | undefined;

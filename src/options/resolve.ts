@@ -149,6 +149,7 @@ const NO_STORE: Settings["sharing"] = {
   store: undefined,
   timeoutMs: 0,
   coldWaitMs: 0,
+  isColdWaitGiven: false,
   rules: CLUSTER_DEFAULTS,
 };
 const NO_ALERTS: Settings["alerts"] = { rules: [], deliver: [], intervalMs: 0 };

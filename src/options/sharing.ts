@@ -14,13 +14,14 @@ import { RULES } from "./generated/rules.ts";
 /** How processes share their health state through the `store`. */
 export interface SharingOptions {
   /**
-   * The timeout of a request to the store; no call waits for it.
+   * The timeout of a request to the store.
    * @default {500}
    * @range {1 to 2_147_483_647} ms
    */
   readonly timeoutMs?: number;
   /**
-   * How long the first calls of a new isolate wait for the shared state; 0: not at all.
+   * How long the first calls of a new isolate wait for the shared state; 0: not at all. Unless you set it, a call
+   * for the primary waits up to `timeoutMs` while another server may have that role.
    * @default {100}
    * @range {0 to 10_000} ms
    */
@@ -91,7 +92,9 @@ export function readSharing(
       "a store, such as memoryStore(), redisStore(…) or durableObject(…)",
     );
   }
-  return { store: store as Store | undefined, timeoutMs, coldWaitMs, rules };
+  const isColdWaitGiven =
+    (given["sharing"] as SharingOptions | undefined)?.coldWaitMs !== undefined;
+  return { store: store as Store | undefined, timeoutMs, coldWaitMs, isColdWaitGiven, rules };
 }
 
 function isStore(value: unknown): value is Store {

@@ -68,6 +68,8 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
     ) {
       await Promise.race(probes.values());
     }
+    // A distant store may know that the newer primary is only restarting.
+    if (isUndecided(scope, bookmark)) await scope.client.awaitSharedState?.(scope, "record");
     told = await askPrimary(scope);
   }
   const refusal = whyInvalid(scope, bookmark);

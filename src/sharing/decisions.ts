@@ -66,13 +66,17 @@ function sightingsIn(
   const { id = "", answeredAt = -Infinity, suspectSince, held } =
     entries.find((one) => one.id === primary?.id) ?? {};
   const lostAt = findMember(topology, id)?.absence?.since ?? Infinity;
-  if (answeredAt > lostAt + RECENT_MS && suspectSince === undefined && held !== true) {
-    return { primaryUntil: answeredAt + validMs };
+  const hasAnswered = answeredAt > lostAt + RECENT_MS;
+  if (hasAnswered && suspectSince === undefined && held !== true) {
+    return { primaryAt: answeredAt, primaryUntil: answeredAt + validMs };
   }
   const alone = entries.find((one) => one.aloneSince !== undefined);
-  return alone?.aloneSince === undefined
-    ? undefined
-    : { alone: { id: alone.id, since: alone.aloneSince } };
+  const answered = hasAnswered ? { primaryAt: answeredAt } : undefined;
+  if (alone?.aloneSince === undefined) return answered;
+  return {
+    ...answered,
+    alone: { id: alone.id, since: alone.aloneSince, baseline: alone.baseline },
+  };
 }
 
 /** What the client has decided and the record lacks, by endpoint, with the primary; empty: there is nothing to propose. */
@@ -92,7 +96,7 @@ export function proposedDecisions(
     isSamePrimary(topology, decision, record.primary);
   if (!isRecorded && isOlderThanRecord(chosen, record)) return nothing;
   const bars = unrecordedBars(topology, record);
-  const { id, ...primary } = decision;
+  const { id, baseline: _, ...primary } = decision;
   return isRecorded && bars.size === 0 ? bars : bars.set(id, primary);
 }
 
@@ -149,8 +153,9 @@ export function noteProposal(client: SharingClient, sharedState: SharedState): b
   const decisions = [...proposedDecisions(client, sharedState)].map((
     [id, one],
   ) => [id, one.reason, one.system, one.generation]);
+  const { alone, primaryUntil } = topology.seenByOthers ?? {};
   const waitsFor = topology.members.filter((m) =>
-    !topology.seenByOthers && aloneSince(topology, m) < Infinity
+    (alone ?? primaryUntil) === undefined && aloneSince(topology, m) < Infinity
   );
   const news = [...decisions, ...waitsFor.map(({ endpoint }) => endpoint.id)];
   const summary = [sharedState.decisionNumber, ...news].join();

@@ -153,6 +153,19 @@ export function isSyncing(
     now - syncingSince < GIVEN_UP_AFTER * settings.sharing.timeoutMs;
 }
 
+/** Whether the process lacks the shared state, and a request for it is under way. */
+export function isLoading(client: SharingClient, sharedState: SharedState, now: number): boolean {
+  return isSyncing(client, sharedState, now) && !isFresh(sharedState, now) &&
+    isStoreWell(sharedState);
+}
+
+/** Whether the store's record of the primary is worth more than the cold wait (`await-record.ts`). */
+export function awaitsRecord(client: SharingClient, now: number): boolean {
+  const { sharedState, settings, endpoints } = client;
+  return sharedState?.syncingSince !== undefined && endpoints.size > 1 &&
+    !settings.sharing.isColdWaitGiven && isLoading(client, sharedState, now);
+}
+
 /** A process is steady after so many syncs in a row at the store's interval: occasional calls keep it once by chance (our choice). */
 const STEADY_SYNCS = 4;
 

@@ -22,6 +22,8 @@ export interface StoreSettings {
   readonly timeoutMs: number;
   /** How long the first calls of a process wait for the shared state; 0: not at all. */
   readonly coldWaitMs: number;
+  /** The application has set that limit, so it holds for a call to the primary too. */
+  readonly isColdWaitGiven: boolean;
   readonly rules: ClusterRules;
 }
 

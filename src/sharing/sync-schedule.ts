@@ -13,8 +13,8 @@ import { isFoundDown } from "./build-report.ts";
 import {
   coldStartWaitMs,
   isFresh,
+  isLoading,
   isSteady,
-  isStoreWell,
   isSyncDue,
   isSyncing,
 } from "./shared-state.ts";
@@ -51,11 +51,7 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.refreshSharedState = (scope, isUrgent) => refresh(scope, sharedState, isUrgent);
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
-    isLoading() {
-      const now = client.runtime.clock.now();
-      return !isFresh(sharedState, now) && isStoreWell(sharedState) &&
-        isSyncing(client, sharedState, now);
-    },
+    isLoading: () => isLoading(client, sharedState, client.runtime.clock.now()),
     waitMs: () => coldStartWaitMs(client),
     onLagMeasured(endpoint: SharingEndpoint) {
       if (!hasLagNews(sharedState, endpoint)) return;

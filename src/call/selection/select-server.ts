@@ -39,7 +39,8 @@ export function selectServer(
   const chosen = selectEndpoint(client, operation);
   if ("because" in chosen) return withoutEndpoint(client, operation, chosen);
 
-  missing = missingRole(chosen, operation) ?? missingConfirmation(chosen, operation) ??
+  missing = hooks.checkRecord?.(chosen, operation) ?? missingRole(chosen, operation) ??
+    missingConfirmation(chosen, operation) ??
     (operation.bookmark?.check ? hooks.checkBookmark?.(chosen, operation) : undefined);
   // A call that waits gives its half-open trial back.
   if (missing) reportOvertaken(client, chosen, operation.circuitRound);

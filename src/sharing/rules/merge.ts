@@ -24,6 +24,7 @@ export interface CachedEndpoint {
   readonly decision?: SharedEndpoint["decision"];
   readonly follows?: SharedEndpoint["follows"];
   readonly answeredAt?: number | undefined;
+  readonly baseline?: SharedEndpoint["baseline"];
   readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */
   readonly suspectSince?: number | undefined;

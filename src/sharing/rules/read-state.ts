@@ -18,7 +18,7 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { FOLLOWED, readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
+import { FOLLOWED, readFailure, readFormat, toReason, toRole, WRITE_COUNTS } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -103,6 +103,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   outdatedAt: readNumber,
   follows: FOLLOWED,
   aloneSince: readNumber,
+  baseline: WRITE_COUNTS,
   users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.
   heardAt: [readNumber, Number.MAX_SAFE_INTEGER],

@@ -6,7 +6,13 @@
  */
 
 import { CLUSTER_DEFAULTS } from "../../model/cluster-rules.ts";
-import { BAR_REASONS, type Decision, type History, PRIMARY_REASONS } from "../../model/decision.ts";
+import {
+  BAR_REASONS,
+  type Decision,
+  type History,
+  PRIMARY_REASONS,
+  type WriteCounts,
+} from "../../model/decision.ts";
 import {
   type Command,
   type EndpointReport,
@@ -106,6 +112,11 @@ const DECISION: Schema<SentDecision> = {
   isListedAsReplica: readFlag,
 };
 
+export const WRITE_COUNTS: Schema<WriteCounts> = {
+  transactions: [readCount, REQUIRED],
+  rows: matching(/^\w{1,13}$/),
+};
+
 export const FOLLOWED: Schema<FollowedTimeline> = {
   server: [matching(/^[\w. -]{1,32}$/), REQUIRED],
   timeline: [readCount, REQUIRED],
@@ -137,6 +148,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   follows: FOLLOWED,
   decision: DECISION,
   aloneForMs: readMs,
+  baseline: WRITE_COUNTS,
   role: ROLE,
   lag: LAG,
   trial: {
@@ -180,6 +192,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   decision: { ...DECISION, number: [readCount, REQUIRED] },
   answeredAgoMs: readMs,
   aloneForMs: readMs,
+  baseline: WRITE_COUNTS,
   trial: { token: [readCount, REQUIRED], by: [readReporter, REQUIRED] },
   because: toReason,
   ramp: { elapsedMs: [readMs, 0], overMs: [readMs, REQUIRED] },

@@ -15,6 +15,7 @@ import {
   isSameHistory,
 } from "../../model/decision.ts";
 import type { EndpointReport, Report } from "../../model/shared-state.ts";
+import { RECENT_MS } from "../../topology/rules/primary-contest.ts";
 import { withInstant } from "./merge.ts";
 import type { Cluster, SharedEndpoint } from "./state.ts";
 
@@ -43,11 +44,15 @@ export function recordDecisions(cluster: Cluster, report: Report, terms: Terms):
   const endpoints = cluster.endpoints.map((one) => {
     const subject = subjects.find(({ stored }) => stored === one);
     if (!subject) return one;
-    const { decision: recorded, aloneSince: _, ...rest } = one;
+    const { decision: recorded, aloneSince: _, baseline: first, ...rest } = one;
     const decision = accepted ? accepted.get(one.id) : recorded;
     const aloneSince = accepted ? undefined : aloneSinceOf(subject, subjects, terms.now);
+    // The first counters hold: later ones may include a write that the server took as a stand-in.
+    const whileAlone = aloneSince === undefined ? undefined : first ?? subject.told.baseline;
+    const baseline = decision?.reason === "alone" ? first : whileAlone;
     return {
       ...rest,
+      ...(baseline && { baseline }),
       ...(decision && !hasRejoined(one, decision) && { decision }),
       ...(aloneSince !== undefined && { aloneSince }),
     };
@@ -150,8 +155,10 @@ function aloneSinceOf(
 ): number | undefined {
   const since = stored.aloneSince ?? now - (told.aloneForMs ?? NaN);
   if (Number.isNaN(since) || stored.suspicion) return undefined;
-  const isLed = subjects.some(({ stored: { role } }) =>
-    role?.role === "primary" && role.at >= since
+  const isLed = subjects.some(({ stored: { id, role, decision, answeredAt = -Infinity } }) =>
+    role?.role === "primary" &&
+    (role.at >= since ||
+      (id !== stored.id && isForPrimary(decision) && answeredAt > since + RECENT_MS))
   );
   return isLed ? undefined : since;
 }

@@ -65,7 +65,7 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
-  const { decision, answeredAt, aloneSince, follows } = endpoint;
+  const { decision, answeredAt, aloneSince, baseline, follows } = endpoint;
   const running = trialOf(circuit, now);
   const trial = running ?? suspicion?.trial;
   const changes = changesOf(cluster, id).map(({ change, because, at }) =>
@@ -88,6 +88,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(decision && { decision: withAge(decision, now) }),
     ...(answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
     ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),
+    ...(baseline && { baseline }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),
     ...(ramp && { ramp: { elapsedMs: Math.max(0, now - ramp.startedAt), overMs: ramp.overMs } }),

@@ -9,7 +9,7 @@
  * @module
  */
 
-import type { Decision } from "../../model/decision.ts";
+import type { Decision, WriteCounts } from "../../model/decision.ts";
 import type { Role } from "../../model/endpoint.ts";
 import type {
   FollowedTimeline,
@@ -136,6 +136,8 @@ export interface SharedEndpoint {
   readonly decision?: Decision & { readonly number: number };
   /** Since when it has been the only running primary, without having been followed. */
   readonly aloneSince?: number;
+  /** Of a replaced primary: its counters at that time. They are kept while it stands in for its successor. */
+  readonly baseline?: WriteCounts;
   /**
    * Since when the endpoint is down by all evidence, but held in use because nothing could replace
    * it.

@@ -43,11 +43,11 @@ export function recordIn(topology: Topology, all: readonly CachedEndpoint[]): De
   const bars = new Map<string, Decision<BarReason>>();
   let primary: PrimaryDecision | undefined;
   let number = 0;
-  for (const { id, decision } of entries) {
+  for (const { id, decision, baseline } of entries) {
     number = Math.max(number, decision?.number ?? 0);
     if (isBar(decision)) bars.set(id, decision);
     if (isForPrimary(decision) && decision.at > (primary?.at ?? -Infinity)) {
-      primary = { ...decision, id };
+      primary = { ...decision, id, baseline };
     }
   }
   return { number, primary, bars, entries };

@@ -6,7 +6,8 @@
  * 1. The choice of an operator or of holdfast's own failover holds. Putting one server into
  *    read-only mode for a cutover counts as such a choice.
  * 2. A server that was promoted while the primary was down or silent stays the primary, and the old
- *    primary is barred (`decision.ts`).
+ *    primary is barred (`decision.ts`). If the old one has stood in for it since, that holds as long
+ *    as the stand-in has taken no write (`stand-in.ts`).
  * 3. If this client saw the primary keep running during the promotion, the promoted server is only
  *    a *copy*, and is barred.
  * 4. If no client saw the promotion, the servers' reports decide. They may leave the choice open.
@@ -28,6 +29,7 @@ import {
   type PrimaryPolicy,
   RECENT_MS,
 } from "./primary-contest.ts";
+import { isUnwrittenStandIn } from "./stand-in.ts";
 import { isForeign } from "./system-identifier.ts";
 
 /**
@@ -58,6 +60,8 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   if (!hasEvidence(newer)) return isSameTimeline && older.role === "primary" ? older : newer;
   const chosen = chosenByOperator(rivals);
   if (chosen) return chosen;
+  if (isUnwrittenStandIn(rivals.decision, older, newer)) return newer;
+  if (isUnwrittenStandIn(rivals.decision, newer, older)) return older;
   if (isSameTimeline && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;

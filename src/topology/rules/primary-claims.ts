@@ -29,6 +29,7 @@ import {
   runningPrimaries,
   withMembers,
 } from "./members.ts";
+import { absentSuccessor } from "./stand-in.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
 /** Makes an endpoint the primary, and its generation the epoch. */
@@ -74,7 +75,9 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const contest = contestOf(topology, member, leader);
     if (unanswered(contest).length > 0) continue;
-    if (isAccepted(contest, isReachedByOthers(topology, now))) {
+    if (
+      !absentSuccessor(topology, member) && isAccepted(contest, isReachedByOthers(topology, now))
+    ) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
     if (member.role !== "outdated") return replaceMember(topology, { ...member, role: "outdated" });

@@ -34,10 +34,10 @@ describe.each([
     return { servedBy, ms, closeMs };
   }
 
-  it("costs one request to the store while all is well", async () => {
+  it("costs one request to the store while all is well, and another for a server's first answer", async () => {
     const stage = sharedStage(allows);
     for (let i = 0; i < 5; i++) await invoke(stage);
-    expect(stage.store.reports).toHaveLength(5);
+    expect(stage.store.reports).toHaveLength(5 + 1);
     expect([stage.a.connects, stage.b.connects, stage.c.connects]).toEqual([0, 5, 0]);
   });
 
@@ -168,6 +168,7 @@ it("a write that KV refuses counts as a failure, and names the quota", async () 
   const put = () => Promise.reject(new Error("KV put() limit exceeded for the day."));
   const db = stage.isolate({ store: workersKv({ get: () => Promise.resolve(null), put }) });
   await read(stage, db);
+  await stage.clock.advance(200);
   expect(db.stats().sharing).toMatchObject({ failures: 1, state: "fresh" });
   expect(stage.events.filter(({ type }) => type === "store")).toMatchObject([
     { because: expect.stringContaining("daily quota is used up") },

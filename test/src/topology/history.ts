@@ -18,7 +18,7 @@ export class Server {
   #log: Server[] = [];
   #position = 10_000;
   #checkpointPosition = 0;
-  #hasWritten = false;
+  #changedRows = 0;
   #readOnlyAt: number | undefined;
   /** What a restart forgets. */
   #run: Node["facts"];
@@ -46,16 +46,16 @@ export class Server {
   write(count: number): void {
     if (!this.isUp || this.#upstream || this.#readOnlyAt !== undefined) return;
     this.#log = [...this.#log, ...Array<Server>(count).fill(this)];
-    this.#position += count * COMMIT_BYTES + (this.#hasWritten ? 0 : PAGE_BYTES);
-    this.#hasWritten = true;
+    this.#position += count * COMMIT_BYTES + (this.#changedRows > 0 ? 0 : PAGE_BYTES);
+    this.#changedRows += count;
     this.#replicate();
   }
 
   /** Autovacuum, or a heartbeat in another database. */
   housekeep(): void {
-    const hasWritten = this.#hasWritten;
+    const changedRows = this.#changedRows;
     this.write(150);
-    this.#hasWritten = hasWritten;
+    this.#changedRows = changedRows;
   }
 
   /** Attaches a WAL receiver that no client lists. */
@@ -156,7 +156,8 @@ export class Server {
       position: this.#position,
       checkpointPosition: this.#checkpointPosition,
       followers: this.#archivers + this.#all.filter((one) => one.#source === this).length,
-      ...(isCounted && { hasWritten: this.#hasWritten }),
+      ...(isCounted && { hasWritten: this.#changedRows > 0 }),
+      changedRows: this.#changedRows,
       ...(this.#readOnlyAt !== undefined &&
         { refusesWrites: true, readOnlyMs: this.#now - this.#readOnlyAt }),
     };

@@ -1,0 +1,239 @@
+/** A replaced primary runs again: a reboot of the true one, and a store that answers late, must not give it calls. */
+
+import { describe, expect, test } from "vitest";
+import type { HoldfastOptions } from "../../../src/options/types.ts";
+import { decodeCluster, encodeCluster } from "../../../src/sharing/rules/codec.ts";
+import { INSERT, writesOn } from "../topology/platform.ts";
+import { fleet } from "./fleet.ts";
+
+const READ = "select 'rows'";
+
+/** `b` has replaced `a`, which runs again and is barred. */
+async function withBarredPrimary(count?: number, options?: Partial<HoldfastOptions>) {
+  const f = fleet(count);
+  const { p, a, b, create, traffic } = f;
+  const warm = create(options);
+  await traffic(3, warm);
+  a.crash();
+  b.promote();
+  b.lead();
+  await traffic(10, warm);
+  a.resume();
+  await p.clock.runUntil(warm.discover());
+  await traffic(12, warm);
+  expect(f.record().slice(0, 2)).toEqual(["replaced", "promoted"]);
+  a.node.statements.length = 0;
+  const read = (db = create()) =>
+    p.clock.runUntil(db.query(READ).then(({ servedBy }) => servedBy, ({ code }) => code));
+  const callsOnBarred = () => a.node.statements.filter((text) => [READ, INSERT].includes(text));
+  return { ...f, warm, read, callsOnBarred };
+}
+
+describe("while the true primary is off", () => {
+  test.each([2, 3])("calls wait for its reboot, with %i servers", async (count) => {
+    const { p, b, warm, create, callsOnBarred } = await withBarredPrimary(count);
+    b.stop();
+    p.clock.after(25_000, () => b.resume());
+    const calls = [warm, create()].flatMap((
+      db,
+    ) => [db.query(READ), db.query(INSERT, [], { idempotent: true })]);
+    const results = await p.clock.runUntil(Promise.all(calls));
+    expect(results.map(({ servedBy }) => servedBy)).toEqual(["b", "b", "b", "b"]);
+    expect(callsOnBarred()).toEqual([]);
+  });
+
+  test.each(["manual", "automatic"] as const)(
+    "the barred one gets no call for ten minutes, with %s failover",
+    async (failover) => {
+      const { p, b, warm, traffic, callsOnBarred } = await withBarredPrimary(2, {
+        recovery: { failover },
+      });
+      b.stop();
+      await traffic(595, warm);
+      expect(callsOnBarred()).toEqual([]);
+      await traffic(15, warm);
+      expect((await p.write(warm)).by).toBe("a");
+    },
+  );
+
+  test("every error names the command that chooses the barred one", async () => {
+    const { p, b, warm, create } = await withBarredPrimary();
+    b.stop();
+    for (const db of [create(), warm, warm, warm, create(), create({ buffer: {} })]) {
+      await expect(p.clock.runUntil(db.query(READ))).rejects.toThrow(
+        '`npx holdfast failover a` or call db.failover("b", "a")',
+      );
+    }
+  });
+
+  test.each(["new", "warm"])(
+    "that command works in a %s client, and holds when the other server returns",
+    async (kind) => {
+      const { p, b, warm, create, traffic, writeOnce, record } = await withBarredPrimary();
+      b.stop();
+      await traffic(3, warm);
+      const operator = kind === "new" ? create() : warm;
+      await p.clock.runUntil(operator.failover("b", "a"));
+      expect((await writeOnce(500)).by).toBe("a");
+      expect((await p.write(warm, 3_000)).by).toBe("a");
+      b.resume();
+      await traffic(40, warm);
+      expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["a", "a"]);
+      expect(record()).toEqual(["commanded", "replaced"]);
+    },
+  );
+
+  test("a failback does not choose the barred one", async () => {
+    const { p, b, warm, traffic } = await withBarredPrimary();
+    b.stop();
+    await traffic(3, warm);
+    await expect(p.clock.runUntil(warm.failback())).rejects.toMatchObject({ code: "FAILOVER" });
+  });
+
+  test("a server that an operator has replaced waits too, although its timeline is newer", async () => {
+    const { p, a, b, warm, traffic } = await withBarredPrimary();
+    await p.clock.runUntil(warm.failover("b", "a"));
+    await traffic(2, warm);
+    const before = writesOn(b.node);
+    a.stop();
+    await traffic(60, warm);
+    expect(writesOn(b.node)).toBe(before);
+  });
+
+  test("two reboots do not add up", async () => {
+    const { p, b, warm, create, read, writeOnce, callsOnBarred } = await withBarredPrimary();
+    await p.clock.runUntil(warm.close());
+    const idle = create({ probe: { intervalMs: 0 } });
+    for (let i = 0; i < 2; i++) {
+      b.stop();
+      await writeOnce(2_000);
+      await read(idle);
+      b.resume();
+      await p.clock.advance(5_000);
+      expect((await writeOnce()).by).toBe("b");
+      await p.clock.advance(900_000);
+    }
+    expect(callsOnBarred()).toEqual([]);
+  });
+
+  test("a replica that the platform promotes takes over, though the barred one has more transactions", async () => {
+    const { p, a, b, servers, warm, writeOnce } = await withBarredPrimary(3);
+    await p.clock.runUntil(warm.close());
+    a.write(5_000);
+    b.crash();
+    servers[2]!.promote();
+    expect((await writeOnce()).by).toBe("c");
+  });
+
+  test("the barred one takes over if the platform has promoted it anew", async () => {
+    const { p, a, b, warm, writeOnce } = await withBarredPrimary();
+    b.stop();
+    a.node.generation = 3;
+    expect([(await p.write(warm)).by, (await writeOnce()).by]).toEqual(["a", "a"]);
+  });
+});
+
+describe("when the true primary returns to a stand-in", () => {
+  async function withStandIn() {
+    const f = await withBarredPrimary();
+    f.b.stop();
+    await f.read(f.warm);
+    await f.p.clock.advance(600_000);
+    expect([await f.read(), await f.read(f.warm)]).toEqual(["a", "a"]);
+    await f.p.clock.advance(20_000);
+    f.store.cluster = decodeCluster(encodeCluster(f.store.cluster))!;
+    return f;
+  }
+
+  test.each(["new", "warm"])(
+    "that has only served reads, a %s client gives it the role back",
+    async (kind) => {
+      const { p, b, warm, read, writeOnce, record } = await withStandIn();
+      if (kind === "new") await p.clock.runUntil(warm.close());
+      b.resume();
+      await p.clock.advance(6_000);
+      expect((await (kind === "new" ? writeOnce() : p.write(warm))).by).toBe("b");
+      await p.clock.advance(1_000);
+      expect(await read()).toBe("b");
+      expect(record()).toEqual(["replaced", "promoted"]);
+    },
+  );
+
+  test("maintenance does not count as a write", async () => {
+    const { p, a, b, warm, writeOnce } = await withStandIn();
+    a.housekeep();
+    b.resume();
+    await p.clock.advance(20_000);
+    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["b", "b"]);
+  });
+
+  test("that has taken a write, an operator has to decide", async () => {
+    const { p, b, warm, writeOnce } = await withStandIn();
+    expect((await writeOnce()).by).toBe("a");
+    b.resume();
+    await p.clock.advance(40_000);
+    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual([
+      "UNAVAILABLE",
+      "UNAVAILABLE",
+    ]);
+  });
+});
+
+describe.each([150, 450])("with a store %i ms away", (slowMs) => {
+  test.each(
+    [
+      { fault: "runs", isDeclared: true, onHistoryChange: "follow" },
+      { fault: "restarts", isDeclared: true, onHistoryChange: "follow" },
+      { fault: "restarts", isDeclared: false, onHistoryChange: "follow" },
+      { fault: "restarts", isDeclared: false, onHistoryChange: "refuse" },
+    ] as const,
+  )(
+    "new clients avoid the barred server while the true primary $fault: case %#",
+    async ({ fault, isDeclared, onHistoryChange }) => {
+      const { p, b, store, create, endpoints, callsOnBarred } = await withBarredPrimary(3);
+      store.mood = { slowMs };
+      p.events.length = 0;
+      if (fault === "restarts") b.stop();
+      p.clock.after(3_000, () => b.resume());
+      const open = () =>
+        create({ endpoints: endpoints(isDeclared), recovery: { onHistoryChange } });
+      const results = await p.clock.runUntil(Promise.all([
+        open().query(READ),
+        open().query(INSERT),
+        open().transaction((tx) => tx.query(INSERT)),
+      ]));
+      expect(results.map(({ servedBy }) => servedBy)).toEqual(["b", "b", "b"]);
+      expect(callsOnBarred()).toEqual([]);
+      expect(p.of("history")).toEqual([]);
+    },
+  );
+
+  test.each<[string, boolean, Partial<HoldfastOptions>]>([
+    ["the other servers are replicas", false, {}],
+    ["it goes to a replica", true, {
+      readPreference: "secondaryPreferred",
+      balance: (all) => all[0]!,
+    }],
+    ["coldWaitMs is set", true, { sharing: { coldWaitMs: 100 } }],
+  ])("a read does not wait for it if %s", async (_, isOneDown, options) => {
+    const { p, servers, store, create } = fleet(3);
+    store.mood = { slowMs };
+    if (isOneDown) servers[2]!.stop();
+    await p.clock.runUntil(create(options).query(READ));
+    expect(store.reports).toEqual([]);
+  });
+});
+
+test("beside a dead replica, a call is sent when the store has failed", async () => {
+  const { p, b, store, create } = fleet();
+  store.mood = "hangs";
+  b.stop();
+  expect((await p.write(create(), 600)).by).toBe("a");
+});
+
+test("with a store nearby, a read of the primary asks no other server", async () => {
+  const { p, b, store, create } = fleet();
+  store.mood = { slowMs: 80 };
+  await p.clock.runUntil(create({ probe: { intervalMs: 0 } }).query(READ));
+  expect(b.node.connects).toBe(0);
+});
