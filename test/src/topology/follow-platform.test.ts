@@ -130,8 +130,10 @@ describe("an old primary that comes back", () => {
     expect(writesOn(a)).toBe(0);
   });
 
-  test("becomes the primary while its successor stays down, until the successor returns", async () => {
+  test("becomes the primary when its successor has been down for ten minutes, until the successor returns", async () => {
     const { p, b, db } = await returned();
+    await p.write(db, 1_000);
+    await p.clock.advance(600_000);
     expect((await p.write(db, 12_000)).by).toBe("a");
     expect(db.stats().epoch).toBe(1);
     expect(p.of("history").at(-1)).toMatchObject({ change: "olderTimeline", from: "b" });
@@ -144,6 +146,8 @@ describe("an old primary that comes back", () => {
 
   test("becomes the primary in the shared state, and for a process that starts later", async () => {
     const { p, db, open } = await returned(({ clock }) => ({ store: new StagedStore(clock) }));
+    await p.write(db, 1_000);
+    await p.clock.advance(600_000);
     expect((await p.write(db, 12_000)).by).toBe("a");
     await p.clock.advance(40_000);
     expect((await p.write(await open(), 1_000)).by).toBe("a");
