@@ -74,7 +74,7 @@ function statusOf(
       state: "foreign",
       because:
         `It is another database than the rest: its system identifier is ${member.system}, and not ${topology.system}. ` +
-        "Nothing is sent there: correct its address, make it a replica of the primary, or remove the endpoint",
+        "Nothing is sent there: correct its address, make it a replica from a base backup of the primary, or remove the endpoint",
     };
   }
   if (isAbandoned(topology, report)) {
@@ -154,9 +154,15 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
 }
 
 /**
- * The message for an endpoint that claims to be the primary, and is not accepted. It advises
- * `hot_standby=off`, which keeps other applications from reading the server's unacknowledged rows.
+ * How a stopped server with WAL of its own becomes a replica. Before PostgreSQL 16, `pg_rewind` sees
+ * no new timeline until the promoted server has finished a checkpoint, and succeeds without a change.
  */
+export function rewindAdvice(primary: string): string {
+  return `run CHECKPOINT on ${primary}, then pg_rewind -R with that server as the source, and start it. ` +
+    "If pg_rewind fails, make it from a new base backup (pg_basebackup -R)";
+}
+
+/** The message for an endpoint that claims to be the primary, and is not accepted. */
 export function stillPrimary(topology: Topology, member: Member): string {
   const { epoch, generations, disputed } = topology;
   if (disputed) return explainDispute(disputed);
@@ -177,7 +183,7 @@ export function stillPrimary(topology: Topology, member: Member): string {
     ? `It had ${transactions(more)} that ${other} lacks: save what is needed of them. `
     : "";
   return `${claim}. Nothing is sent there. ${saved}Stop it, so that no other client writes to it either, and start it as a ` +
-    `replica of ${other}: with standby.signal, and with hot_standby=off until it streams`;
+    `replica of ${other} only after a rewind, which discards its own rows: ${rewindAdvice(other)}`;
 }
 
 /**
@@ -217,6 +223,7 @@ function transactions(count: number): string {
 
 function explainDiverged(timeline: number, epoch: number): string {
   return `It is a replica of timeline ${timeline} and does not get to ${epoch}, the primary's. If its log says "forked ` +
-    'off", it has rows that no other server has, and serves them to every client: stop it, then pg_rewind it or make it from ' +
-    "a new base backup. Else it does not reach the primary: see its primary_conninfo and its log";
+    'off", it has rows that no other server has, and serves them to every client: stop it, ' +
+    rewindAdvice("the primary") +
+    ". Without that line it does not reach the primary: see its primary_conninfo and its log";
 }

@@ -4,15 +4,20 @@
  * @module
  */
 
+/** Before PostgreSQL 16, `pg_rewind` changes nothing until the promoted server has finished a checkpoint. */
+export const REWIND = [
+  "psql 'host=<host> port=<port> user=postgres' -c checkpoint",
+  "pg_rewind -R -D $PGDATA \\",
+  "  --source-server='host=<host> port=<port> user=postgres'",
+] as const;
+
 export const REPLICATION = {
   "old-timeline": {
     level: "problem",
     says: "<server> has stayed on timeline <old>, and the primary is on <new>: it receives no WAL.",
-    advice: "holdfast sends no reads to this replica. Stop it, and rejoin it as a replica:",
-    commands: [
-      "pg_rewind -R -D $PGDATA \\",
-      "  --source-server='host=<host> port=<port> user=postgres'",
-    ],
+    advice:
+      "holdfast sends no reads to this replica. Stop it, and rejoin it as a replica. If pg_rewind fails, it needs a new base backup (pg_basebackup -R):",
+    commands: REWIND as typeof REWIND,
   },
   "no-changes": {
     level: "problem",

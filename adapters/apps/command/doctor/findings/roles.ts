@@ -4,6 +4,8 @@
  * @module
  */
 
+import { REWIND } from "./replication.ts";
+
 export const ROLES = {
   "no-primary": {
     level: "problem",
@@ -22,11 +24,8 @@ export const ROLES = {
     says:
       "<stale> and <server> are both primaries: each accepts writes that the other lacks (split brain).",
     advice:
-      "holdfast uses <server>. Stop <stale>, save the data that only it has, and rejoin it as a replica:",
-    commands: [
-      "pg_rewind -R -D $PGDATA \\",
-      "  --source-server='host=<host> port=<port> user=postgres'",
-    ],
+      "holdfast uses <server>. Save the data that only <stale> has, stop it, and rejoin it as a replica. If pg_rewind fails, it needs a new base backup (pg_basebackup -R):",
+    commands: REWIND as typeof REWIND,
   },
   "two-primaries/undecided": {
     level: "problem",
