@@ -59,6 +59,17 @@ export class EnvFiles {
     return entry !== undefined && value ? { value, source: entry.file } : undefined;
   }
 
+  /** The files' variables. A value whose references cannot be expanded is given as it is written. */
+  all(): Record<string, string> {
+    return Object.fromEntries([...this.#entries].map(([name, { text }]) => {
+      try {
+        return [name, this.#expand(name, { left: MAX_REFERENCES }) ?? text];
+      } catch {
+        return [name, text];
+      }
+    }));
+  }
+
   #expand(name: string, references: { left: number }): string | undefined {
     const entry = this.#entries.get(name);
     if (entry === undefined || entry.isLiteral) return entry?.text;

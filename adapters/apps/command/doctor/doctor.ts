@@ -10,13 +10,14 @@ import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
 import { escapeControls } from "../text.ts";
 import { findingsOf } from "./checks/all.ts";
 import type { Application, InspectedServer, Inspection } from "./facts.ts";
-import type { RenderedFinding } from "./finding.ts";
+import type { DoctorFinding, RenderedFinding } from "./finding.ts";
 import { inspectTarget } from "./collect/inspect.ts";
 import { withStalled } from "./collect/stalled.ts";
 import { targetsIn, withDistinctNames } from "./collect/targets.ts";
 import { reportOf } from "./report.ts";
 import { ProgressLine } from "./progress-line.ts";
 import { nameOfAddress } from "./format.ts";
+import { uncheckedVariables, type UrlVariable, urlVariables } from "./url-variables.ts";
 
 /** The arguments of `holdfast doctor`. */
 export interface DoctorArguments {
@@ -37,11 +38,14 @@ export interface Diagnosis {
 
 /** Inspects the databases and prints the report. */
 export async function runDoctor(args: DoctorArguments, json: boolean): Promise<ExitCode> {
-  const { urls, sources } = urlsOf(args);
+  const given = args.urls.length === 0 ? ["DATABASE_URL"] : args.urls;
+  const variables = urlVariables();
+  const { urls, sources } = urlsOf(given, variables);
+  const unchecked = uncheckedVariables(variables, given, urls);
   for (const [name, source] of json ? [] : Object.entries(sources ?? {})) {
     printDiagnostic(`Using ${name} from ${source}`);
   }
-  const { inspections, findings, exitCode } = await diagnose(urls, args.application);
+  const { inspections, findings, exitCode } = await diagnose(urls, args.application, unchecked);
   print(
     json
       ? escapeControls(JSON.stringify({ servers: inspections.map(toJson), findings, sources }))
@@ -54,6 +58,7 @@ export async function runDoctor(args: DoctorArguments, json: boolean): Promise<E
 export async function diagnose(
   urls: readonly string[],
   application: Application,
+  notes: readonly DoctorFinding[] = [],
 ): Promise<Diagnosis> {
   const parsed = urls.map((url, i) => targetsIn(url, i + 1));
   const targets = withDistinctNames(parsed.flatMap((result) => "code" in result ? [] : result));
@@ -72,7 +77,7 @@ export async function diagnose(
     async (i) => targets[i] && await inspectTarget(targets[i]),
   );
   const urlFindings = parsed.flatMap((result) => "code" in result ? [result] : []);
-  const findings = findingsOf(inspections, urlFindings, application, Date.now());
+  const findings = findingsOf(inspections, [...urlFindings, ...notes], application, Date.now());
   return { inspections, findings, exitCode: exitCodeOf(inspections, findings) };
 }
 
@@ -89,12 +94,14 @@ function exitCodeOf(
  * instead of a URL keeps the password out of the process list and the shell history.
  */
 function urlsOf(
-  args: DoctorArguments,
+  args: readonly string[],
+  variables: readonly UrlVariable[],
 ): { urls: string[]; sources: Record<string, string> | undefined } {
   let files: EnvFiles | undefined;
   let sources: Record<string, string> | undefined;
-  const urls = (args.urls.length === 0 ? ["DATABASE_URL"] : args.urls).map((given) => {
-    if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
+  const urls = args.map((given) => {
+    const isName = /^[A-Z_][A-Z0-9_]*$/.test(given) || variables.some(({ name }) => name === given);
+    if (!isName) return given;
     files ??= new EnvFiles();
     const found = files.get(given) ?? new EnvFiles(".", [DEV_VARS]).get(given);
     if (found === undefined) {

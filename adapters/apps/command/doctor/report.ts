@@ -94,7 +94,15 @@ function summaryOf(findings: readonly RenderedFinding[], terminal: Terminal): st
   const number = (wanted: FindingLevel): number =>
     findings.filter(({ level }) => level === wanted).length;
   const [problems, advice] = [number("problem"), number("advice")];
-  if (problems + advice === 0) return colourise("No problems found.", "green", terminal);
+  if (problems + advice === 0) {
+    return findings.some(({ code }) => code === "unchecked")
+      ? colourise(
+        "No problems found on these servers. Other database URLs were not checked.",
+        "yellow",
+        terminal,
+      )
+      : colourise("No problems found.", "green", terminal);
+  }
   return [
     ...problems === 0 ? [] : [colourise(count(problems, "problem"), "red", terminal)],
     ...advice === 0 ? [] : [colourise(count(advice, "recommendation"), "yellow", terminal)],

@@ -89,3 +89,33 @@ test("only a command that reads takes the API from .env, and never with another 
   for (const { stderr } of refused) expect(stderr).toContain("Only status and watch read .env");
   expect(tokens).toEqual(["Bearer filed"]);
 });
+
+test("doctor names the variables that it has not checked, and a command that checks them", async () => {
+  const url = `postgres://app:secret@127.0.0.1:${await freePort()}/`;
+  const folder = folderWith({
+    ".env":
+      `DATABASE_URL=${url}a\nSAME=$DATABASE_URL\nBUILT=\${SAME}2\nBROKEN=\${UNSET}\nCACHE=redis://x`,
+    ".dev.vars": `REPLICA_URL=${url}b\nDATABASE_URL=${url}c\nSHOP=mysql://app:secret@x`,
+  });
+  async function notesFor(...args: string[]): Promise<unknown[]> {
+    const { stdout, stderr } = await start(
+      ["doctor", "--json", ...args],
+      { lower_url: `${url}d` },
+      folder,
+    ).ended;
+    expect(stdout + stderr).not.toMatch(/secret|:\/\/|no-url/);
+    return JSON.parse(stdout).findings.filter(({ code }: { code: string }) => code === "unchecked");
+  }
+  const names = ["DATABASE_URL", "BUILT", "lower_url", "REPLICA_URL"];
+  const lasting = ["DATABASE_URL of .dev.vars", "MySQL URL in SHOP"].map((part) => ({
+    says: expect.stringContaining(part),
+  }));
+  expect(await notesFor()).toMatchObject([
+    { commands: [`npx holdfast doctor ${names.join(" ")}`] },
+    ...lasting,
+  ]);
+  expect(await notesFor(...names)).toMatchObject(lasting);
+  expect(await notesFor(`${url}a`)).toMatchObject([{
+    commands: ["npx holdfast doctor <URL 1> BUILT lower_url REPLICA_URL"],
+  }, ...lasting]);
+});

@@ -22,7 +22,7 @@ const LEVELS: readonly FindingLevel[] = ["problem", "advice", "note"];
 const ORDER = Object.keys(TEMPLATES);
 
 /**
- * @param urlFindings the findings about unusable URLs
+ * @param urlFindings the findings about unusable or unchecked URLs
  * @param now the current time, in milliseconds since the Unix epoch
  */
 export function findingsOf(

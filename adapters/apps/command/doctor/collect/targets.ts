@@ -15,7 +15,7 @@ import { type DoctorFinding, finding } from "../finding.ts";
 import { nameOfAddress } from "../format.ts";
 import type { InspectionTarget } from "./inspect.ts";
 
-const MYSQL = /^(?:mysql|mysql2|mariadb):\/\//i;
+export const MYSQL: RegExp = /^(?:mysql|mysql2|mariadb):\/\//i;
 
 /**
  * Returns a URL's targets, or a finding if the URL is unusable. The finding refers to the URL by its `number`, because

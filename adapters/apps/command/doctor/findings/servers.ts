@@ -87,4 +87,20 @@ export const SERVERS = {
     level: "note",
     says: "<server> allows <most> connections: enough for <processes> with <pool> each (pool.max).",
   },
+  "unchecked": {
+    level: "note",
+    says: "Not checked: the database URL in <names>.",
+    advice:
+      "A second primary shows only if all servers of a cluster are checked together. Leave out the variables of other databases:",
+    commands: ["npx holdfast doctor <args>"],
+  },
+  "unchecked/overridden": {
+    level: "note",
+    says: "Not checked: <name> of .dev.vars, because the environment or a .env file sets it too.",
+    advice: "To check it, give it another name as well, and pass that name.",
+  },
+  "unchecked/mysql": {
+    level: "note",
+    says: "Not checked: the MySQL URL in <names>. doctor checks only PostgreSQL.",
+  },
 } as const;

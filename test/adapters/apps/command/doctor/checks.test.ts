@@ -123,6 +123,20 @@ describe("doctor's checks", () => {
     expect(openIn(balancer("lb", primary(), primary({}, "db-z")), b, c)).toEqual(["two-primaries"]);
   });
 
+  test("advise a checkpoint before pg_rewind, and a base backup if that fails", () => {
+    for (const { advice, commands } of [TEMPLATES["two-primaries"], TEMPLATES["old-timeline"]]) {
+      expect([advice, ...commands].join()).toMatch(/pg_basebackup.*checkpoint.*pg_rewind/);
+    }
+  });
+
+  test("qualify the summary if a URL was not checked", () => {
+    const note = finding("unchecked", [], { names: "B", args: "A B" });
+    const seen = [primary(), b, c];
+    expect(reportOf(seen, findingsOf(seen, [note], APPLICATION, NOW), TERMINAL)).toMatch(
+      /Other database URLs were not checked.$/,
+    );
+  });
+
   test("have no finding code that docs/command.md omits", () => {
     const page = readFileSync(join(ROOT, "docs/command.md"), "utf8");
     const codes = Object.keys(TEMPLATES).filter((name) => !name.includes("/"));
