@@ -15,6 +15,7 @@ import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts
 import { measureLag, reportLagNews } from "../sharing/shared-lag.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
+import { confirmReturn, isReturnUnconfirmed } from "./confirm-return.ts";
 import { inCallerScope } from "./open-scope.ts";
 import { requestCheck, requestVitals } from "../health/probes/requests.ts";
 
@@ -24,6 +25,8 @@ const READY_MS = 1_000;
 const PATIENCE_MS = 300;
 /** A result is recent for two checks at the default interval, with their jitter. */
 const RECENT_MS = 22_000;
+/** How long statistics wait for the checks of a server that is back: a login and a few round trips to another continent. */
+const RETURN_MS = 2_000;
 
 /** What the result is for. A stream of statistics and readiness are asked all day, and add no sync to the schedule. */
 export type HealthQuestion = "readiness" | "statistics" | "stream";
@@ -59,6 +62,14 @@ export async function checkHealth(
   });
   if (due.length > 0 && !client.closed) {
     await untilAnswer((scope, answer) => check(scope, due, question, answer));
+  }
+  const returned = all.filter((one) => isReturnUnconfirmed(client, one));
+  if (returned.length > 0 && question !== "readiness" && !client.closed) {
+    await untilAnswer(async (scope, answer) => {
+      const checks = Promise.all(returned.map((one) => confirmReturn(scope, one)));
+      answer(await wait(scope, undefined, RETURN_MS, checks));
+      await checks;
+    });
   }
   return !client.closed && all.some(canServeWrites);
 }

@@ -5,12 +5,17 @@
  */
 
 import type { EndpointStats, StateChange, Stats } from "../../../mod.ts";
+import { declaredId, hostNameOf } from "../../../src/model/endpoint.ts";
 
-/** Each endpoint, or each of its hosts, under the name that the store records. */
+/** Each endpoint, or each of its hosts. */
 export function serversOf({ endpoints }: Stats): readonly EndpointStats[] {
   return endpoints.flatMap((endpoint) =>
-    endpoint.hosts?.map((host) => ({ ...host, id: `${endpoint.id} [${host.id}]` })) ?? endpoint
+    endpoint.hosts?.map((host) => ({ ...host, id: serverName(endpoint.id, host.id) })) ?? endpoint
   );
+}
+
+function serverName(endpoint: string, host: string | undefined): string {
+  return host === undefined ? endpoint : `${endpoint} [${host}]`;
 }
 
 export interface DescribedChange extends StateChange {
@@ -27,8 +32,34 @@ const PHRASES = {
   released: "was released",
 } as const;
 
-/** The recorded changes, the latest first. A server's next state ends an outage or an isolation. */
-export function changesOf({ sharing }: Stats): readonly DescribedChange[] {
+/**
+ * The changes, the latest first. The store records an outage only after some seconds, and not at all if other processes
+ * reach the server. Meanwhile "came back" must not be the last line about a server that is shown as down.
+ */
+export function changesOf(stats: Stats): readonly DescribedChange[] {
+  const recorded = recordedChanges(stats)
+    .map((one) => ({
+      ...one,
+      endpoint: serverName(declaredId(one.endpoint), hostNameOf(one.endpoint)),
+    }));
+  const downAgain = serversOf(stats).filter(({ id, health }) =>
+    health === "down" &&
+    recorded.find(({ endpoint, change }) => endpoint === id && change !== "primary")?.change ===
+      "back"
+  );
+  return [...downAgain.map(({ id }) => ({ ...UNRECORDED_OUTAGE, endpoint: id })), ...recorded];
+}
+
+const UNRECORDED_OUTAGE = {
+  change: "down",
+  agoMs: 0,
+  lastedMs: 0,
+  text: "is down for this process",
+  because: "the store has not recorded that",
+} as const;
+
+/** A server's next state ends an outage or an isolation. */
+function recordedChanges({ sharing }: Stats): readonly DescribedChange[] {
   return (sharing?.changes ?? []).map((one, index, all) => {
     const { endpoint, change, agoMs } = one;
     if (change !== "down" && change !== "isolated") {
