@@ -54,8 +54,6 @@ export interface DashboardState {
   /** The event log, newest first. */
   readonly entries: readonly EventLogEntry[];
   readonly failover: FailoverProgress | undefined;
-  /** The descriptions of the alerts received so far, by rule name. */
-  readonly rules: Readonly<Record<string, string>>;
 }
 
 export const INITIAL_STATE: DashboardState = {
@@ -64,7 +62,6 @@ export const INITIAL_STATE: DashboardState = {
   samples: [],
   entries: [],
   failover: undefined,
-  rules: {},
 };
 
 /** The longest time range of the charts. */
@@ -92,13 +89,9 @@ export function applyFrame(state: DashboardState, frame: EventFrame, now: number
   if (event === undefined && audit === undefined) return state;
   const entry = entryOf(event ?? { type: "audit", ...audit as Audit }, at);
   const failover = event?.type === "failover" ? withStep(state.failover, event) : state.failover;
-  const rules = event?.type === "alert"
-    ? { ...state.rules, [event.rule]: event.says }
-    : state.rules;
   return {
     ...state,
     failover,
-    rules,
     entries: entry ? withEntry(state.entries, entry) : state.entries,
   };
 }

@@ -54,17 +54,7 @@ function describeEvent(
     case "failover":
       return describeFailover(event);
     case "buffer":
-      if (event.phase === "begun") {
-        return { tone: "warning", text: "Calls are waiting for a primary" };
-      }
-      return event.found
-        ? {
-          tone: "ok",
-          text: `${count(event.admitted, "call")} waited up to ${
-            duration(event.elapsedMs)
-          } for a primary, then resumed`,
-        }
-        : { tone: "down", text: `No primary within ${duration(event.elapsedMs)}: calls fail` };
+      return describeWait(event);
     case "panic":
       return event.active
         ? {
@@ -83,7 +73,12 @@ function describeEvent(
     case "alert":
       return event.phase === "firing"
         ? { tone: "down", text: `Alert ${event.rule}: ${event.says} (${alertValue(event.value)})` }
-        : { tone: "ok", text: `Alert ${event.rule} resolved (${alertValue(event.value)})` };
+        : {
+          tone: "ok",
+          text: `Alert ${event.rule} resolved${event.endpoint ? ` for ${event.endpoint}` : ""} (${
+            alertValue(event.value)
+          })`,
+        };
     case "history":
       return { tone: "down", text: event.because };
     case "audit":
@@ -102,6 +97,18 @@ function describeEvent(
     default:
       return event satisfies never;
   }
+}
+
+/** The event does not tell whether a call that was sent on has succeeded, nor how long each one waited. */
+function describeWait(event: Extract<HoldfastEvent, { type: "buffer" }>): EntryContent {
+  if (event.phase === "begun") return { tone: "warning", text: "Calls are waiting for a primary" };
+  const { found, admitted, expired, refused, elapsedMs } = event;
+  if (!found) return { tone: "down", text: `No primary within ${duration(elapsedMs)}: calls fail` };
+  const parts = [`A primary answers after ${duration(elapsedMs)}`];
+  if (expired > 0) parts.push(`${count(expired, "call")} failed while waiting`);
+  if (refused > 0) parts.push(`${count(refused, "call")} failed because the queue was full`);
+  if (admitted > 0) parts.push(`${count(admitted, "waiting call")} can try again`);
+  return { tone: expired + refused > 0 ? "warning" : "ok", text: parts.join("; ") };
 }
 
 function describeFailover(event: Extract<HoldfastEvent, { type: "failover" }>): EntryContent {

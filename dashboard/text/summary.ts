@@ -41,8 +41,7 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
       impact: "The first call discovers the primary.",
     };
   }
-  const isServed = endpoints.some((endpoint) => endpoint.id === primary && isInRotation(endpoint));
-  if (!isServed) {
+  if (!takesWrites(stats)) {
     const refusing = endpoints.filter(({ loginError }) => loginError !== undefined);
     if (
       refusing.some(({ id, role }) => primary === undefined ? role === "unknown" : id === primary)
@@ -80,6 +79,11 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
   return { tone: "ok", text: "All endpoints are healthy", impact };
 }
 
+function takesWrites({ endpoints, primary, replacedPrimary }: Stats): boolean {
+  return !replacedPrimary &&
+    endpoints.some((endpoint) => endpoint.id === primary && isInRotation(endpoint));
+}
+
 /** Whether no endpoint has been contacted yet. In Workers, no health check runs before the first call. */
 export function isUndiscovered({ endpoints }: Stats): boolean {
   return endpoints.every(({ role, health }) => role === "unknown" && health === "alive");
@@ -91,11 +95,12 @@ function phraseOf(label: string): string {
 }
 
 function describeRouting(
-  { endpoints, primary, buffer }: Stats,
+  stats: Stats,
   until = "there is a primary",
 ): string {
+  const { endpoints, primary, buffer } = stats;
   const serving = endpoints.filter(isInRotation);
-  const writes = serving.some((endpoint) => endpoint.id === primary)
+  const writes = takesWrites(stats)
     ? `Writes go to ${primary}`
     : buffer.phase === "buffering"
     ? `${count(buffer.waiting, "call")} waiting for a primary`

@@ -6,6 +6,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { replacedPrimaryAdvice } from "../../adapters/shared/api-format/replaced-primary.ts";
 import { sourceOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import { type Feed, type FeedConnection, openFeed } from "../feed/feed.ts";
@@ -98,8 +99,9 @@ interface HeadlineProps {
 }
 
 /** The status headline. Screen readers announce each change, so it changes only when the cluster's state does. */
-function Headline({ state: { failover, rules }, stats }: HeadlineProps): JSX.Element {
+function Headline({ state: { failover }, stats }: HeadlineProps): JSX.Element {
   const { tone, text, impact } = summarise(stats, failover);
+  const advice = replacedPrimaryAdvice(stats);
   useEffect(() => {
     document.title = `${text} · holdfast`;
   }, [text]);
@@ -109,6 +111,11 @@ function Headline({ state: { failover, rules }, stats }: HeadlineProps): JSX.Ele
         <StatusIcon tone={tone} /> {text}
       </h1>
       <p>{impact}</p>
+      {advice && (
+        <p class="notice">
+          {advice.sentences.join(" ")} <code>{advice.command}</code>
+        </p>
+      )}
       <p class={stats.sharing && stats.sharing.state !== "fresh" ? "notice" : "none"}>
         {sourceOf(stats)}
       </p>
@@ -116,7 +123,8 @@ function Headline({ state: { failover, rules }, stats }: HeadlineProps): JSX.Ele
         <ul class="alerts" aria-label="Alerts">
           {stats.alerts.firing.map((rule) => (
             <li key={rule}>
-              <StatusIcon tone="down" /> Alert <strong>{rule}</strong> {rules[rule]}
+              <StatusIcon tone="down" /> Alert <strong>{rule}</strong>:{" "}
+              {stats.alertMessages?.[rule]}
             </li>
           ))}
         </ul>

@@ -11,6 +11,7 @@ import type { AlertMetrics } from "../observability/rules/alert-metrics.ts";
 import { type AlertRule, isBeyond } from "../observability/rules/alerts.ts";
 import { lastClaim, STATISTICS } from "../sharing/alert-claims.ts";
 import { sharedFiring } from "../sharing/shared-alerts.ts";
+import { alertMessages } from "./alert-messages.ts";
 import { alarmingMs, evidenceFor, HISTORY_ALERT_MS, readMetrics } from "./alert-readings.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Stats } from "./stats-types.ts";
@@ -18,8 +19,21 @@ import type { Stats } from "./stats-types.ts";
 /** How long an alert is shown that a client can neither confirm nor refute, such as a change of history. */
 export const UNCONFIRMED_MS: number = HISTORY_ALERT_MS;
 
+/** The statistics of alerting, with the alerts that fire. */
+export function withFiringAlerts(
+  client: ClientState,
+  stats: Stats,
+): Pick<Stats, "alerts" | "alertMessages"> {
+  const firing = firingAlerts(client, stats);
+  if (firing.length === 0) return { alerts: stats.alerts };
+  return {
+    alerts: { ...stats.alerts, firing },
+    alertMessages: alertMessages(client, stats, firing),
+  };
+}
+
 /** The names of the rules that fire, in the order of the rules. */
-export function firingAlerts(client: ClientState, stats: Stats): readonly string[] {
+function firingAlerts(client: ClientState, stats: Stats): readonly string[] {
   const { alerting, runtime, settings: { alerts: { rules, intervalMs } } } = client;
   const own = ownFiring(alerting);
   const outages = sharedFiring(client).map(({ rule }) => rule);

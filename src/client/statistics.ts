@@ -15,7 +15,7 @@ import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { EndpointStats, Stats, TotalStats } from "./stats-types.ts";
 import { addressOf } from "../outcomes/address.ts";
-import { statusOf } from "../health/server-status.ts";
+import { replacedPrimaryOf, statusOf } from "../health/server-status.ts";
 
 /** Reads all statistics. */
 export function readStats(client: ClientState): Stats {
@@ -23,12 +23,14 @@ export function readStats(client: ClientState): Stats {
   const endpoints = [...client.endpoints.values()];
   const all = endpoints.filter((one) => isInUse(client, one)).map((one) => rowOf(client, one, now));
   const { history: _, ...bookmarks } = client.replicationPositions;
+  const replacedPrimary = replacedPrimaryOf(client, now);
   const stats: Stats = {
     dialect: client.dialect,
     endpoints: all,
     total: totalStats(endpoints, all, now),
     primary: all.find((one) => one.role === "primary")?.id,
     ...(client.topology.disputed && { disputed: client.topology.disputed }),
+    ...(replacedPrimary && { replacedPrimary }),
     epoch: client.topology.epoch,
     running: client.running,
     failedCalls: client.failedCalls,

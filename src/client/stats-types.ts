@@ -155,6 +155,11 @@ export interface Stats {
   readonly primary: string | undefined;
   /** Present while writes are refused, because nothing shows which of these primaries is the right one. */
   readonly disputed?: readonly string[];
+  /**
+   * Present while the primary (`by`) does not answer, and a server that it has replaced (`id`) runs as a primary but gets
+   * no calls. `db.failover(by, id)` chooses that server, which lacks the writes since it was replaced.
+   */
+  readonly replacedPrimary?: { readonly id: string; readonly by: string };
   /** The highest primary generation seen (PostgreSQL: timeline); 0: none yet. */
   readonly epoch: number;
   /** Calls in progress. */
@@ -169,6 +174,8 @@ export interface Stats {
   readonly bookmarks: BookmarkStats;
   /** The firing alerts, and the counts of deliveries. */
   readonly alerts: AlertStats;
+  /** By the name of each firing rule: its text, and the servers that it is about. Absent if none fires. */
+  readonly alertMessages?: Readonly<Record<string, string>>;
   /** Calls that wait for a primary. */
   readonly buffer: BufferStats;
   /** The shared state; `undefined`: there is no store. */

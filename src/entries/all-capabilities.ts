@@ -7,12 +7,7 @@
 
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import {
-  alertStats,
-  allDelivered,
-  createAlertingState,
-  isDelivering,
-} from "../observability/alert-state.ts";
+import { allDelivered, createAlertingState, isDelivering } from "../observability/alert-state.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
@@ -48,7 +43,7 @@ import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
 import { writeOnce } from "../exactly-once/idempotent-write.ts";
 import { tokenTexts } from "../exactly-once/rules/table.ts";
 import type { ListeningScope } from "../listening/state.ts";
-import { firingAlerts } from "../client/firing-alerts.ts";
+import { withFiringAlerts } from "../client/firing-alerts.ts";
 import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
@@ -136,9 +131,7 @@ export const alerts: Alerts = {
     ),
   }),
   start: startAlerting,
-  stats: (client, _now, stats) => ({
-    alerts: alertStats(client.alerting, firingAlerts(client, stats)),
-  }),
+  stats: (client, _now, stats) => withFiringAlerts(client, stats),
   afterProbes: ({ client }) => checkAlertsIfDue(client),
   dueAt: ({ alerting, runtime, settings }) =>
     settings.alerts.rules.length > 0 && !runtime.background ? alerting.dueAt : Infinity,

@@ -107,15 +107,12 @@ export function ownFiring({ states }: AlertingState): readonly string[] {
   return firing([...states.values()].flat());
 }
 
-export function alertStats(
-  { deliveries }: AlertingState,
-  rules: readonly string[] = [],
-): AlertStats {
+export function alertStats({ deliveries }: AlertingState): AlertStats {
   const sum = (key: keyof Deliveries): number => sumOf(deliveries.map((one) => one[key]));
   const failures = deliveries.flatMap(({ lastFailure }) => lastFailure ?? []);
   const last = failures.toSorted((a, b) => b.at - a.at)[0];
   return {
-    firing: rules,
+    firing: [],
     lastFailure: last?.why,
     delivered: sum("delivered"),
     failed: sum("failed"),

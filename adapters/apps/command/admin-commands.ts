@@ -97,7 +97,8 @@ function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
 /** Describes the switchover or failover, and its risk of data loss, for the confirmation prompt. */
 export function planOf(from: EndpointStats, to: EndpointStats): string {
   const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
-  if (from.health === "alive" && (to.disputed || [from.role, to.role].includes("outdated"))) {
+  const areRivals = from.health === "alive" && (to.disputed || from.role === "outdated");
+  if (areRivals || to.role === "outdated") {
     return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;
   }
   if (from.health === "alive" && from.role === "primary") {

@@ -5,6 +5,7 @@
  */
 
 import type { EndpointStats, Stats } from "../../../mod.ts";
+import { replacedPrimaryAdvice } from "../../shared/api-format/replaced-primary.ts";
 import { changesOf, serversOf, sourceOf } from "../../shared/api-format/servers.ts";
 import {
   type Colour,
@@ -32,14 +33,17 @@ export function statusText(
   terminal: Terminal,
   maxChanges: number = Infinity,
 ): string {
-  const { endpoints, alerts, sharing } = stats;
+  const { endpoints, sharing } = stats;
   const hosts = serversOf(stats).filter((one) => !endpoints.includes(one));
   const changes = changeRows(stats).slice(0, maxChanges);
   const isUnread = sharing !== undefined && sharing.state !== "fresh";
   return [
     summaryOf(stats, terminal),
+    ...replacedPrimaryLines(stats).map((line) =>
+      colourise(escapeControls(line), "yellow", terminal)
+    ),
     colourise(escapeControls(sourceOf(stats)), isUnread ? "yellow" : "dim", terminal),
-    ...alerts.firing.map((rule) => colourise(`Alert: ${escapeControls(rule)}`, "red", terminal)),
+    ...alertLines(stats).map((line) => colourise(escapeControls(line), "red", terminal)),
     "",
     serverTable([...endpoints, ...hosts], terminal),
     colourise("Calls, latency and pool are of the process that answered.", "dim", terminal),
@@ -47,6 +51,20 @@ export function statusText(
       ? ["", table([CHANGE_HEADINGS.map(headingOf), ...changes], terminal)]
       : [],
   ].join("\n");
+}
+
+/** The HTTP API of an earlier release sends no messages. */
+function alertLines(
+  { alerts: { firing }, alertMessages: messages }: StatsResponse,
+): readonly string[] {
+  return firing.map((rule) =>
+    messages?.[rule] ? `Alert: ${rule}: ${messages[rule]}` : `Alert: ${rule}`
+  );
+}
+
+function replacedPrimaryLines(stats: StatsResponse): readonly string[] {
+  const { sentences = [], command } = replacedPrimaryAdvice(stats) ?? {};
+  return command === undefined ? sentences : [...sentences, `  ${command}`];
 }
 
 /** Addresses that would push the reasons off the screen are listed below the table. */
@@ -83,7 +101,9 @@ function headingOf(text: string): TableCell {
 }
 
 /** Why writes fail, if they do. */
-function writeProblem({ primary, disputed, endpoints }: StatsResponse): string | undefined {
+function writeProblem(
+  { primary, disputed, endpoints, replacedPrimary }: StatsResponse,
+): string | undefined {
   if (disputed) {
     return `writes are refused: ${
       disputed.join(" and ")
@@ -91,7 +111,7 @@ function writeProblem({ primary, disputed, endpoints }: StatsResponse): string |
   }
   const found = endpoints.find(({ id }) => id === primary);
   if (found === undefined) return "no primary";
-  const isServing = found.health !== "down" && found.circuit === "closed";
+  const isServing = found.health !== "down" && found.circuit === "closed" && !replacedPrimary;
   return isServing ? undefined : `primary ${primary} is unavailable`;
 }
 

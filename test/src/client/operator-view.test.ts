@@ -47,6 +47,11 @@ describe("a new client's statistics", () => {
       endpoints: [{ health: "down" }, { health: "alive" }, { circuit: "isolated" }],
       total: { available: 1 },
       alerts: { firing: ["fewEndpoints", "lowScore", "noPrimary"] },
+      alertMessages: {
+        fewEndpoints: "fewer than half of the endpoints are available (a is down; c is isolated)",
+        lowScore: "the average health score is under 70 (a is down; c is isolated)",
+        noPrimary: "no primary takes calls: nothing can be written (a is down)",
+      },
       sharing: { state: "fresh", changes: [{ change: "down" }, { change: "isolated" }] },
     });
   });
@@ -92,7 +97,69 @@ describe("a new client's statistics", () => {
   });
 });
 
+describe.each([{ background: true }, { background: false }, { persistentIO: false }])(
+  "a return that the store records, with %o,",
+  (runtime) => {
+    /** A client that only serves statistics has found the server down. */
+    async function outage(id: "a" | "b") {
+      const stage = sharedStage(runtime), db = stage.isolate();
+      async function shown() {
+        await stage.clock.advance(1_000);
+        await stage.clock.runUntil(db.checkHealth("statistics", () => {}));
+        const { endpoints, sharing } = db.stats();
+        return { ...endpoints.find((one) => one.id === id), change: sharing?.changes?.[0]?.change };
+      }
+      await shown();
+      stage[id].die();
+      for (let i = 0; i < 60; i++) await shown();
+      expect(await shown()).toMatchObject({ health: "down", change: "down" });
+      return { ...stage, shown };
+    }
+
+    test.each(["a", "b"] as const)("is shown at once for %s", async (id) => {
+      const stage = await outage(id);
+      stage[id].revive();
+      let shown = await stage.shown();
+      for (let i = 0; i < 60 && shown.change !== "back"; i++) {
+        await stage.clock.runUntil(stage.isolate().checkHealth("statistics", () => {}));
+        shown = await stage.shown();
+      }
+      expect(shown).toMatchObject({ change: "back", health: "alive", circuit: "closed" });
+    });
+
+    test("is not believed by a client that does not reach the server", async () => {
+      const { store, shown } = await outage("a");
+      for (let i = 0; i < 20; i++) {
+        for (const other of ["x", "y", "z"]) store.hear(other, { id: "a", saw: "up", agoMs: 0 });
+        expect((await shown()).health).toBe("down");
+      }
+      expect(store.cluster.changes?.map(({ change }) => change)).toContain("back");
+    });
+  },
+);
+
 describe("alerts", () => {
+  test("have a message with the server, also for a rule of the user, until the cause ends", async () => {
+    const rule = {
+      name: "own",
+      says: "Call Ann",
+      of: "replicaDown",
+      when: "above",
+      threshold: 0,
+      clearForMs: 60_000,
+    };
+    const f = fleet(), db = f.client({ store: undefined, alerts: { rules: [rule] } });
+    expect(db.stats()).not.toHaveProperty("alertMessages");
+    f.b.die();
+    await f.use(30, db);
+    expect(db.stats().alertMessages).toEqual({ own: "Call Ann (b)" });
+    f.b.revive();
+    await f.use(20, db);
+    expect(db.stats().alertMessages).toEqual({
+      own: "Call Ann (this process no longer finds that)",
+    });
+  });
+
   test.each(["a store", "no store", "a failing store"])(
     "name each replica that dies, with %s",
     async (store) => {

@@ -60,3 +60,52 @@ test("shows addresses in a column, or below a table that they would cut off", as
   expect(narrow).toMatch(/ slow$/m);
   expect(narrow).toContain(`\na  ${address}\n`);
 });
+
+test("says that a server is down again before the store has recorded that", async () => {
+  const { endpoints } = await fullStats({ health: "down" });
+  expect(statusText({ ...await statsWithChanges(), endpoints }, PIPE))
+    .toMatch(/a is down for this process.*a came back/s);
+});
+
+test("names a host in the changes as in the table", async () => {
+  const stats = await fullStats({
+    id: "a",
+    hosts: (await fullStats({ health: "down" })).endpoints,
+  });
+  const changes = [{ endpoint: "a [host a]", change: "back", agoMs: 1, because: "" }] as const;
+  const sharing = stats.sharing && { ...stats.sharing, changes };
+  expect(statusText({ ...stats, sharing }, PIPE)).toMatch(/a \[a\] is down.*a \[a\] came back/s);
+});
+
+test("gives an alert its message, if the HTTP API sends one", async () => {
+  const stats = await fullStats();
+  const alerts = { ...stats.alerts, firing: ["new", "old"] };
+  const alertMessages = { new: "too slow (a)" };
+  expect(statusText({ ...stats, alerts, alertMessages }, PIPE)).toContain(
+    "Alert: new: too slow (a)\nAlert: old\n",
+  );
+});
+
+test.each([
+  ["old one", "b", "npx holdfast failover 'old one' --from b"],
+  ["db [host a]", "db [host b]", undefined],
+])(
+  "names the command that chooses the replaced primary %s, if there is one",
+  async (id, by, command) => {
+    const text = statusText({ ...await fullStats(), replacedPrimary: { id, by } }, PIPE);
+    expect(text).toContain(`it lacks what was written to ${by}`);
+    expect(/npx .*/.exec(text)?.[0]).toBe(command);
+  },
+);
+
+test("a primary that a replaced one waits for is unavailable, also while it is only suspect", async () => {
+  const stats = {
+    ...await fullStats({ health: "suspect" }),
+    replacedPrimary: { id: "b", by: "a" },
+  };
+  expect(statusText(stats, PIPE)).toMatch(/^primary a is unavailable/);
+  expect(summarise(stats, undefined)).toMatchObject({
+    text: "The primary, a, is unavailable",
+    impact: expect.stringMatching(/^Writes fail/),
+  });
+});

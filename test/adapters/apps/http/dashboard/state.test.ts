@@ -43,6 +43,26 @@ const visibleTexts = ({ entries }: DashboardState): string[] =>
   );
 
 describe("the event log", () => {
+  test.each([
+    [{ admitted: 2 }, "ok", "2 waiting calls can try again"],
+    [{ expired: 1 }, "warning", "1 call failed while waiting"],
+    [
+      { refused: 3, admitted: 1 },
+      "warning",
+      "3 calls failed because the queue was full; 1 waiting call can try again",
+    ],
+  ])("tells what became of waiting calls: %o", (counts, tone, text) => {
+    const none = { admitted: 0, refused: 0, expired: 0, elapsedMs: 40_000, at: 0 };
+    const { entries } = after([{
+      type: "buffer",
+      phase: "ended",
+      found: true,
+      ...none,
+      ...counts,
+    }]);
+    expect(entries).toMatchObject([{ tone, text: `A primary answers after 40 s; ${text}` }]);
+  });
+
   test("shows the three events of one outage as one entry with the reason", () => {
     const state = after([
       {
