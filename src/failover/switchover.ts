@@ -18,6 +18,7 @@ import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasEvidence } from "../topology/rules/primary-contest.ts";
 import { isInReadOnlyMode, runningPrimaries } from "../topology/rules/members.ts";
+import { rewindAdvice } from "../topology/rules/rejoin-status.ts";
 import { absentSuccessor } from "../topology/rules/stand-in.ts";
 import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
@@ -148,7 +149,7 @@ async function demote({ client, from }: ServerSessions, to: string, epoch: numbe
   const hook = client.settings.recovery.demote;
   let because =
     `endpoint "${from.id}" is a primary of an older timeline now and takes no writes: ` +
-    `stop it, pg_rewind it (its last checkpoint is its own), start it as a replica of "${to}"`;
+    `to make it a replica, stop it, ${rewindAdvice(`"${to}"`)}`;
   if (hook) {
     try {
       await callHook(

@@ -120,3 +120,14 @@ export function parseRole(word: string): { role: Role; access: Access } | undefi
 
 /** The reason of a `circuit` event that only follows from the endpoint's `health` event. */
 export const BECAUSE_DOWN = "it is down";
+
+/** The shell command that makes `to` the primary; `undefined`: it cannot name one host of an endpoint. */
+export function failoverCommand(from: string, to: string): string | undefined {
+  const [source, target] = [declaredId(from), declaredId(to)];
+  if (source === target) return undefined;
+  return `npx holdfast failover ${shellWord(target)} --from ${shellWord(source)}`;
+}
+
+function shellWord(id: string): string {
+  return /^[\w.:-]+$/.test(id) ? id : `'${id.replaceAll("'", "'\\''")}'`;
+}

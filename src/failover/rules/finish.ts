@@ -26,6 +26,6 @@ export function finishFailover(quorum: Quorum): FailoverStep | undefined {
 function refuseRivals(primaries: readonly AnsweringServer[]): FailoverStep {
   const names = primaries.map(({ id }) => id).join(" and ");
   return refuse(
-    `${names} are both primaries: stop one of them, and make it a replica of the other`,
+    `${names} are both primaries: stop one of them, and make it a replica of the other by pg_rewind or a new base backup`,
   );
 }

@@ -8,6 +8,7 @@
 
 import type { WriteCounts } from "../../model/decision.ts";
 import { digest } from "../../model/digest.ts";
+import { declaredId, failoverCommand } from "../../model/endpoint.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import { findMember, reportOf } from "./members.ts";
 import { CONFIRMED_MS } from "./primary-contest.ts";
@@ -40,10 +41,10 @@ export function whyNoStandIn(topology: Topology, member: Member): string | undef
   const successor = member.claim && !member.absence ? absentSuccessor(topology, member) : undefined;
   if (!successor) return undefined;
   const [from, to] = [successor.endpoint.id, member.endpoint.id];
-  // A command cannot name one host of a URL.
-  const how = member.endpoint.host
+  const command = failoverCommand(from, to);
+  const how = command === undefined
     ? `remove the host of "${from}" from the URL`
-    : `run \`npx holdfast failover ${to}\` or call db.failover("${from}", "${to}")`;
+    : `run \`${command}\` or call db.failover("${declaredId(from)}", "${declaredId(to)}")`;
   return `"${from}" has replaced it. Start "${from}", or, to use "${to}" at once without the writes since then, ${how}`;
 }
 

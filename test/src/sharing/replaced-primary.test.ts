@@ -61,7 +61,7 @@ describe("while the true primary is off", () => {
     b.stop();
     for (const db of [create(), warm, warm, warm, create(), create({ buffer: {} })]) {
       await expect(p.clock.runUntil(db.query(READ))).rejects.toThrow(
-        '`npx holdfast failover a` or call db.failover("b", "a")',
+        '`npx holdfast failover a --from b` or call db.failover("b", "a")',
       );
     }
   });
@@ -82,6 +82,13 @@ describe("while the true primary is off", () => {
       expect(record()).toEqual(["commanded", "replaced"]);
     },
   );
+
+  test("a client that no longer lists it uses the barred one", async () => {
+    const { p, b, warm, endpoints, writeOnce } = await withBarredPrimary();
+    await p.clock.runUntil(warm.close());
+    b.stop();
+    expect((await writeOnce(3_000, { endpoints: endpoints().slice(0, 1) })).by).toBe("a");
+  });
 
   test("a failback does not choose the barred one", async () => {
     const { p, b, warm, traffic } = await withBarredPrimary();
