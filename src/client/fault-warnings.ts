@@ -10,6 +10,7 @@ import { failureOf, isLoginError, refusalOf } from "../health/unavailable-reason
 import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
+import { whyOtherDatabase } from "../topology/rules/other-database.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { hasOnlyFailed } from "../health/server-status.ts";
@@ -76,7 +77,9 @@ function faultOf(
   if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
     return ["is a second primary, so writes are refused"];
   }
-  if (isBarred(member.role)) return [`is ${member.role}, and gets no calls`];
+  if (isBarred(member.role)) {
+    return [`is ${member.role}, and gets no calls`, whyOtherDatabase(topology, member)];
+  }
   // Without its primary a replica has nothing to replicate.
   const hasSource = (): boolean =>
     [...endpoints.values()].some((one) => one.member.role === "primary" && isWell(one));

@@ -16,10 +16,14 @@ import {
   changePrimary as failover,
   probeBoth,
 } from "../failover/switchover.ts";
-import { UsageError } from "../errors.ts";
+import { FailoverError, UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../ports/inspector.ts";
 import type { ClientState } from "../client/client-state.ts";
+import { requestCheck } from "../health/probes/requests.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { nameInUrl, neededForComparison } from "../topology/doubted-database.ts";
+import { isBesideReference, whyOtherDatabase } from "../topology/rules/other-database.ts";
 
 /**
  * Makes `to` the primary in place of `from`. Throws a `UsageError` for a request that makes no sense, or a
@@ -52,9 +56,22 @@ export async function changePrimary(
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
     }
+    const needed = neededForComparison(client, target, nameInUrl(target));
+    if (needed.length > 0) await Promise.all(needed.map((one) => requestCheck(scope, one)));
+    refuseOtherDatabase(client, target);
     const { isChoice, ...report } = await failover(scope, source, target, options);
     // Other processes see a promotion in the database itself. They learn any other choice from the store.
     if (!report.promoted || isChoice) await publish(client, { type: "failover", from, to });
     return { ...report, from, to };
   });
+}
+
+/** Once such a server is promoted, this client has no primary. */
+function refuseOtherDatabase({ topology }: ClientState, { id, member }: HealthEndpoint): void {
+  const why = whyOtherDatabase(topology, member);
+  if (why === undefined || isBesideReference(topology, member)) return;
+  throw new FailoverError(
+    `Endpoint "${id}" cannot become the primary: ${why}. Roles are unchanged`,
+    { endpoint: id },
+  );
 }

@@ -15,6 +15,8 @@ export interface ReplicationPosition {
   readonly server: string;
   /** The database's id (PostgreSQL: the system identifier). */
   readonly system: string;
+  /** @internal The name of the session's database. All databases of a cluster have the same position. */
+  readonly databaseName?: string;
   /** On a primary: the timeline that it writes. On a replica: the newest one that it has changes of. */
   readonly timeline: number;
   /** On a primary: the end of its stream. On a replica: the position up to which its readers see. */

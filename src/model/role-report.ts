@@ -29,6 +29,8 @@ export interface RoleReport {
    * database.
    */
   readonly system?: string;
+  /** @internal Which of the cluster's databases the session uses (PostgreSQL: its OID and its present name). */
+  readonly database?: { readonly id: string; readonly name: string };
   /** The id of this run of the server (PostgreSQL: its start time). Several addresses may lead to one server. */
   readonly server?: string;
   /**

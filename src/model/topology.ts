@@ -144,6 +144,10 @@ export interface Member {
   readonly generation: number | undefined;
   /** The database's id that the endpoint reported (PostgreSQL: the system identifier). */
   readonly system: string | undefined;
+  /** @internal Which of the cluster's databases the endpoint reported last. */
+  readonly database?: RoleReport["database"] | undefined;
+  /** @internal It is `foreign` because it leads to another database of the right cluster. */
+  readonly isOtherDatabase?: true | undefined;
   /** The newest timeline that the endpoint has reported; `undefined`: unknown. It never falls. */
   readonly timeline: number | undefined;
   /** For an `outdated` endpoint: since when every probe has found it following the primary. */
@@ -185,6 +189,8 @@ export interface Topology {
    * it yet.
    */
   readonly system?: string;
+  /** @internal The id of the endpoint whose database the others must have. It may have been removed. */
+  readonly databaseReference?: string | undefined;
   readonly members: readonly Member[];
   readonly lastPrimary?: LastPrimary | undefined;
   /** @internal Who the primary is, or was last: by this client's own decision, or by the store's record. */

@@ -9,8 +9,9 @@
  * has the position, or else to the primary. One that reports no position is not asked again, and serves the session
  * `session.pinAfterWriteMs` after its last write.
  *
- * A caller's bookmark needs no other check for such a read: a server that has reached it is of its database. The primary
- * is asked in the same way until the bookmark is known to be valid.
+ * A caller's bookmark needs no other check for such a read: a server that has reached it is of its cluster. The primary
+ * is asked in the same way until the bookmark is known to be valid. A bookmark names no database, so a replica whose
+ * database has an unexpected name is first compared with the primary.
  *
  * @module
  */
@@ -37,6 +38,10 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import type { MissingFacts } from "../call/state.ts";
+import { wait } from "../async/wait.ts";
+import { requestCheck } from "../health/probes/requests.ts";
+import { neededForComparison } from "../topology/doubted-database.ts";
+import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 const BEHIND = "BEHIND";
 
@@ -72,7 +77,8 @@ export function awaitPosition(
   if (hasNoPosition(endpoint) && !operation.pinnedConnection?.lease) {
     return Promise.reject(behind(endpoint));
   }
-  if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return catchUp(lease, check);
+  const askFirst = (): Promise<void> => catchUp(operation, endpoint, lease, check);
+  if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return askFirst();
   const sendWithCheck = (): undefined => {
     lease.connection.positionCheck = check;
   };
@@ -83,7 +89,7 @@ export function awaitPosition(
   // So is one that has never answered: a question that fails in the check's transaction costs a pooler in statement mode
   // its connections.
   const asksFirst = (wasLate || positions.size === 0) && !operation.pinnedConnection;
-  return asksFirst ? catchUp(lease, check).then(sendWithCheck) : sendWithCheck();
+  return asksFirst ? askFirst().then(sendWithCheck) : sendWithCheck();
 }
 
 /**
@@ -114,9 +120,21 @@ function isLent({ member }: HealthEndpoint, { connection }: Lease): boolean {
   return connection.isPooled === true && member.endpoint.pooler !== "session";
 }
 
-async function catchUp({ connection }: Lease, check: PositionCheck): Promise<void> {
+async function catchUp(
+  { scope, signal }: SessionOperation,
+  endpoint: HealthEndpoint,
+  { connection }: Lease,
+  check: PositionCheck,
+): Promise<void> {
   const { position, withinMs } = check;
-  const failure = check.judge(await connection.place?.({ position, withinMs }));
+  const place = await connection.place?.({ position, withinMs });
+  const needed = neededForComparison(scope.client, endpoint, place?.databaseName);
+  if (needed.length > 0) {
+    const reports = Promise.all(needed.map((one) => requestCheck(scope, one)));
+    scope.keep(reports);
+    await wait(scope, signal, SILENCE_MS.read.connecting, reports);
+  }
+  const failure = check.judge(place);
   if (failure) throw failure;
 }
 
@@ -144,6 +162,9 @@ function checkOf(
           isCurrent(scope, bookmark);
         return isValid ? undefined : behind(endpoint);
       }
+      const needed = neededForComparison(client, endpoint, told.databaseName);
+      for (const one of needed) scope.keep(requestCheck(scope, one));
+      if (needed.length > 0 || endpoint.member.isOtherDatabase) return behind(endpoint);
       const timeline = primaryTimeline(client);
       let place = recordPosition(client, endpoint, lease, told);
       const mayBeNewer = place.lastCommitAt !== undefined && place.timeline < timeline;

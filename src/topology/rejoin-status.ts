@@ -10,6 +10,14 @@ import type { RoleReport } from "../model/role-report.ts";
 import { nextRejoinStatus } from "./rules/rejoin-status.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
+/** Updates the status of the endpoints that another endpoint's report has shown to be of another database. */
+export function reportOtherDatabases(client: TopologyClient): void {
+  for (const endpoint of client.endpoints.values()) {
+    const { isOtherDatabase, said: last, absence } = endpoint.member;
+    if (isOtherDatabase && last && !absence) updateRejoinStatus(client, endpoint, last.report);
+  }
+}
+
 /**
  * Updates the status after a role report was applied. The error of a call that finds no endpoint
  * gives the same reason.

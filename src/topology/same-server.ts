@@ -9,6 +9,7 @@
 import type { RoleReport } from "../model/role-report.ts";
 import { isBetterAddress } from "./rules/further-address.ts";
 import { areRivals, isSameServer } from "./rules/members.ts";
+import { areTwoDatabases } from "./rules/other-database.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
 /**
@@ -76,6 +77,6 @@ function otherPrimary(
     const { said: lastReport, draining } = member;
     return member.role === "primary" && !draining && areRivals(member, endpoint.member) &&
       lastReport?.report.server !== undefined && lastReport.report.system === system &&
-      lastReport.report.generation === generation;
+      lastReport.report.generation === generation && !areTwoDatabases(member, report);
   });
 }

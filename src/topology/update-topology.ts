@@ -84,7 +84,8 @@ function isCommanded(event: TopologyEvent): boolean {
 }
 
 /** Whether the address leads to another database, or to the primary of another generation. */
-function hasMoved(before: Member, { role, system, generation }: Member): boolean {
+function hasMoved(before: Member, { role, system, database, generation }: Member): boolean {
+  if (before.database && before.database.id !== database?.id) return true;
   if (before.system !== undefined && before.system !== system) return true;
   return role === "primary" && before.generation !== undefined && before.generation !== generation;
 }

@@ -39,10 +39,11 @@ import {
   isUnasked,
   noteStage,
 } from "../../topology/first-round.ts";
+import { neededForComparison } from "../../topology/doubted-database.ts";
 import { earlierCandidate } from "../../topology/presumed-primary.ts";
 import { rivalsOf } from "../../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "../record-attempt.ts";
-import { updateRejoinStatus } from "../../topology/rejoin-status.ts";
+import { reportOtherDatabases, updateRejoinStatus } from "../../topology/rejoin-status.ts";
 import { updateHealth } from "../health-state.ts";
 import { isRemoved } from "./is-monitored.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
@@ -168,6 +169,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     endRoundIfHeard(scope, endpoint, probes);
     probeRivals(scope, endpoint);
     updateRejoinStatus(client, endpoint, report);
+    reportOtherDatabases(client);
     const comparing = probeForComparison(scope, endpoint, probe);
     if (comparing) {
       // No call waits for the answers of other servers.
@@ -195,7 +197,7 @@ function contestsBeforeRecord({ client }: HealthScope, { member }: HealthEndpoin
     client.topology.members.some((m) => m.role === "primary" && !m.absence && areRivals(m, member));
 }
 
-/** Probes the endpoints whose answers decide about this one's claim to be the primary. */
+/** Probes the endpoints whose answers decide about this one's claim to be the primary, or about its database. */
 export function probeRivals(scope: HealthScope, endpoint: HealthEndpoint): void {
   const { client } = scope;
   if (client.endpoints.size === 1) return;
@@ -205,6 +207,9 @@ export function probeRivals(scope: HealthScope, endpoint: HealthEndpoint): void 
   const moved = mayHaveMoved(client.topology, endpoint.member);
   for (const other of named(awaited ? [awaited.id, ...moved] : moved)) {
     scope.keep(probe(scope, other));
+  }
+  for (const other of neededForComparison(client, endpoint, endpoint.member.database?.name)) {
+    if (other.circuit.phase === "closed") scope.keep(probe(scope, other));
   }
   for (const other of named(undecided())) {
     const probing = probe(scope, other).then(() => {

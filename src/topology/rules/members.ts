@@ -116,11 +116,12 @@ const PLAIN_FIELDS = [
   "confirmedAt",
   "draining",
   "system",
+  "isOtherDatabase",
   "timeline",
   "rightSince",
   "appointed",
 ] as const;
-const NESTED_FIELDS = ["said", "claim", "absence", "trend"] as const;
+const NESTED_FIELDS = ["said", "claim", "absence", "trend", "database"] as const;
 
 /** Whether two records have the same content. */
 export function isAlike(one: object | undefined, other: object | undefined): boolean {

@@ -82,7 +82,7 @@ function establishedSystem(
  * else those without a declared role, else all. A replica's address may lead to a logical
  * subscriber, or by mistake to another cluster.
  */
-function decidersOf(members: readonly Member[]): readonly Member[] {
+export function decidersOf(members: readonly Member[]): readonly Member[] {
   const declaredAs = (role: Role | undefined): readonly Member[] =>
     members.filter(({ endpoint }) => endpoint.role === role);
   return [declaredAs("primary"), declaredAs(undefined)].find(({ length }) => length > 0) ?? members;
@@ -100,6 +100,7 @@ const DECIDERS_MS = 3_000;
  */
 export function mayTakeWrites({ members, decision }: Topology, member: Member): boolean {
   const { endpoint, system, said: lastReport, claim, trend, appointed } = member;
+  if (member.isOtherDatabase) return false;
   const others = members.filter((m) => m.endpoint.role !== "replica");
   if (endpoint.role !== "replica" || system === undefined || others.length === 0) return true;
   if (appointed === true || decision?.id === endpoint.id) return true;
@@ -117,6 +118,7 @@ export function mayTakeWrites({ members, decision }: Topology, member: Member): 
 export function whyPassedOver(topology: Topology, member: Member): string | undefined {
   if (reportOf(member).role !== "primary" || member.absence) return undefined;
   if (isForeign(topology, member)) return "it belongs to another cluster";
+  if (member.isOtherDatabase) return "its address leads to another database of the cluster";
   if (member.role === "primary" || mayTakeWrites(topology, member)) return undefined;
   return "another endpoint is listed first or as the primary, and nothing shows that both are of the same cluster";
 }
@@ -144,7 +146,8 @@ export function withReplicasOnly(topology: Topology): Topology {
   const system = answering[0]?.system;
   const isMoved = !topology.lastPrimary && system !== undefined &&
     answering.every((m) =>
-      m.role === "foreign" && m.system === system && m.said?.report.role === "replica" && !m.bar
+      m.role === "foreign" && m.system === system && m.said?.report.role === "replica" && !m.bar &&
+      !m.isOtherDatabase
     );
   if (!isMoved) return topology;
   const members = topology.members.map((m): Member => {

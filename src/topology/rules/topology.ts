@@ -39,7 +39,7 @@
  *    swap them; without the rule, a dead primary would block its successor for ever.)
  *
  * A replica that only has changes of an older timeline than the epoch is `outdated` as well. An
- * endpoint of another database than the rest is `foreign`.
+ * endpoint of another cluster (`system-identifier.ts`) or database (`other-database.ts`) is `foreign`.
  *
  * `writeOnly` and `readOnly` endpoints are further addresses, not rivals: rule 4 does not apply to
  * them. `further-address.ts` says which endpoints' claims are ignored. `sole-primary.ts` says when
@@ -80,6 +80,13 @@ import {
 } from "./members.ts";
 import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
 import { isAbandoned, withLastPrimary } from "./history.ts";
+import {
+  compareDatabases,
+  isBesideReference,
+  isOfOtherDatabase,
+  withDatabase,
+  withStoredMark,
+} from "./other-database.ts";
 import type { PrimaryPolicy } from "./primary-contest.ts";
 import { followSolePrimary } from "./sole-primary.ts";
 import { nextTrend } from "./trend.ts";
@@ -109,6 +116,8 @@ export type TopologyEvent =
   | { readonly type: "hinted"; readonly id: string; readonly role: Role | "unknown" }
   /** The store's record was taken over (`sharing/rules/take-over.ts`). */
   | { readonly type: "recorded"; readonly topology: Topology }
+  /** Another process has found that the endpoint leads to another database of the cluster. */
+  | { readonly type: "otherDatabase"; readonly id: string }
   /** An operator switched the roles. */
   | { readonly type: "assigned"; readonly from: string; readonly to: string }
   | { readonly type: "added"; readonly member: Member }
@@ -132,12 +141,26 @@ export function stepTopology(
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
   const settle = (next: Topology): Topology =>
-    withDecision(withLastPrimary(decideRunning(next, policy, now), now), now);
+    withDecision(withLastPrimary(decideRunning(decideDatabases(next, now), policy, now), now), now);
   const noted = settle(applied);
   if (event.type !== "reported" && event.type !== "missed") return noted;
   const followed = followSolePrimary(noted, policy, now);
   if (followed !== noted) return settle(decideClaims(followed, now));
   return policy.onHistoryChange === "follow" ? withReplicasOnly(noted) : noted;
+}
+
+/** Bars the endpoints of another database. One that is no longer barred gets the role of its last report. */
+function decideDatabases(topology: Topology, now: number): Topology {
+  let next = compareDatabases(topology);
+  if (next === topology) return topology;
+  for (const { endpoint: { id }, isOtherDatabase, said: last } of topology.members) {
+    const member = findMember(next, id);
+    if (isOtherDatabase && last && member?.role === "foreign" && !member.isOtherDatabase) {
+      // With a new primary, its replicas are no longer barred either.
+      next = decideDatabases(decideClaims(applyReport(next, id, last.report, last.at), now), now);
+    }
+  }
+  return next;
 }
 
 /**
@@ -151,20 +174,24 @@ function withLonePrimary(
   now: number,
 ): Topology | undefined {
   const { members, members: [only], lastPrimary, generations } = topology;
-  const { role, generation, system } = report;
+  const { role, generation, system, database } = report;
   if (members.length > 1 || only?.endpoint.id !== id) return undefined;
   const hasPast = (only.said ?? lastPrimary ?? generations ?? topology.system) !== undefined;
   if (hasPast || only.draining || only.endpoint.access !== "readWrite") return undefined;
   if (role !== "primary" || generation === undefined || system === undefined) return undefined;
   const primary: Member = { ...withReport(only, report, now), role, system, appointed: undefined };
-  return { ...topology, system, generations: true, epoch: generation, members: [primary] };
+  const next = { ...topology, system, generations: true, epoch: generation, members: [primary] };
+  return database ? { ...next, databaseReference: id, members: [{ ...primary, database }] } : next;
 }
 
 function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topology {
   switch (event.type) {
     case "reported": {
       const { id, report } = event;
-      return decideClaims(applyReport(withSystem(topology, id, report), id, report, now), now);
+      return decideClaims(
+        applyReport(withIdentity(topology, id, report, now), id, report, now),
+        now,
+      );
     }
     case "missed":
       return decideClaims(
@@ -176,7 +203,9 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
     case "hinted":
       return applyHint(topology, event.id, event.role);
     case "recorded":
-      return event.topology;
+      return choosesOtherDatabase(topology, event.topology) ? topology : event.topology;
+    case "otherDatabase":
+      return withStoredMark(topology, event.id);
     case "assigned":
       return applyAssignment(topology, event.from, event.to, now);
     case "added":
@@ -193,12 +222,26 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
   }
 }
 
+/** Records the cluster and the database of a report. */
+function withIdentity(topology: Topology, id: string, report: RoleReport, now: number): Topology {
+  const noted = withSystem(topology, id, report);
+  const member = report.database ? findMember(noted, id) : undefined;
+  return member ? withDatabase(noted, withReport(member, report, now)) : noted;
+}
+
+/** Whether the store's primary is one for an application that uses another database. */
+function choosesOtherDatabase(before: Topology, { decision }: Topology): boolean {
+  if (!decision || decision.id === before.decision?.id) return false;
+  const chosen = findMember(before, decision.id);
+  return chosen !== undefined && isOfOtherDatabase({ ...before, decision }, chosen);
+}
+
 function applyReport(topology: Topology, id: string, report: RoleReport, now: number): Topology {
   const before = findMember(topology, id);
   if (!before) return topology;
   const reported = withReport(before, report, now);
   const member: Member = { ...before, trend: reported.trend, bar: reported.bar };
-  if (isForeign(topology, member)) {
+  if (member.isOtherDatabase || isForeign(topology, member)) {
     return replaceMember(topology, { ...reported, appointed: undefined });
   }
   if (report.role === "replica") {
@@ -305,7 +348,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
   if (!target || target.draining || target.endpoint.access === "readOnly") {
     return topology;
   }
-  if (target.role === "foreign") return topology;
+  if (target.role === "foreign" && !isBesideReference(topology, target)) return topology;
   const known = target.role === "primary" && target.confirmedAt !== undefined;
   const primary: Member = known
     ? target
@@ -324,7 +367,7 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
  */
 function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topology {
   const member = findMember(topology, id);
-  if (!member || member.confirmedAt !== undefined) return topology;
+  if (!member || member.confirmedAt !== undefined || member.isOtherDatabase) return topology;
   if (role !== "primary") return replaceMember(topology, { ...member, role });
   const rivals = topology.members.filter((m) => m.role === "primary" && areRivals(m, member));
   if (rivals.some((rival) => rival.confirmedAt !== undefined)) return topology;

@@ -124,6 +124,8 @@ const ROLE_PARTS = {
     "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
   reloadedAt: "extract(epoch from pg_conf_load_time()) * 1000",
   unchangedSince: UNCHANGED_SINCE,
+  databaseId: "(select oid::text from pg_database where datname = current_database())",
+  databaseName: "current_database()::text",
 } as const;
 
 /** With those of a full check. */
@@ -299,7 +301,9 @@ function ownWrites(
 }
 
 function roleReport(recovering: unknown, reported: Reported): RoleReport {
+  const { databaseId: id, databaseName: name } = reported;
   const identity = {
+    ...(typeof id === "string" && typeof name === "string" ? { database: { id, name } } : {}),
     ...(typeof reported.system === "string" ? { system: reported.system } : {}),
     ...(typeof reported.server === "string" ? { server: reported.server } : {}),
     ...numbers(reported, ["transactions", "replicatedAt", "reportedAt", "replayedPosition"]),

@@ -29,7 +29,7 @@ const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
       select checkpoint_time + interval '1 s' from pg_control_checkpoint() where timeline_id = ${PRIMARY_TIMELINE}))`;
 
 /**
- * Returns `[arrived, recovering, server, position, timeline, system, version, at]`, evaluated in this order.
+ * Returns `[arrived, recovering, server, position, timeline, system, version, at, database]`, evaluated in this order.
  *
  * - arrived: the value of the given SQL expression, which may wait for a position before the other columns are read.
  * - position: on a primary the insert position, which covers every acknowledged commit. With `synchronous_commit =
@@ -58,6 +58,7 @@ const positionSql = (arrived: string): string =>
     when pg_is_in_recovery() then (select pg_last_xact_replay_timestamp() from pg_stat_wal_receiver where status is null)
     when ${PRIMARY_TIMELINE} > 1 then ${TIMELINE_SINCE}
   end) * 1000)::text as at,
+  current_database()::text as database,
   random() as uncached`;
 
 const CURRENT_POSITION: string = positionSql("true");
@@ -164,13 +165,14 @@ function lsn(position: bigint): string {
 
 /** Reads the result of a position query. Returns `undefined` if the server has no position. */
 export function readServerPosition(answer: Answer): ReplicationPosition | undefined {
-  const [, recovering, server, position, timeline, system, , at] = firstRow(answer);
+  const [, recovering, server, position, timeline, system, , at, databaseName] = firstRow(answer);
   if (typeof server !== "string" || typeof position !== "string") return undefined;
   if (typeof timeline !== "string" || typeof system !== "string") return undefined;
   return {
     role: recovering === true ? "replica" : "primary",
     server,
     system,
+    ...(typeof databaseName === "string" && { databaseName }),
     timeline: Number(timeline),
     position: BigInt(position),
     ...(typeof at === "string" &&
