@@ -137,7 +137,7 @@ function describeRole({ from, to }: Extract<EndpointEvent, { type: "role" }>): E
         topic: "role",
       };
     case "foreign":
-      return { tone: "down", text: "belongs to another cluster, and receives no calls" };
+      return { tone: "down", text: "leads to another cluster or database, and receives no calls" };
     case "unknown":
       return { tone: "neutral", text: "has not reported its role yet", isDetail: true };
     default:

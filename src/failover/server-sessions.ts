@@ -124,7 +124,8 @@ export class ServerSessions {
         name: failoverMemory.standbyNames.get(id),
         view,
         locked,
-        isPromotable: member.endpoint.promotable && circuit.phase !== "isolated",
+        isPromotable: member.endpoint.promotable && !member.isOtherDatabase &&
+          circuit.phase !== "isolated",
         followAt: connector.followAt ?? id,
       })),
       isWaitOver,

@@ -24,6 +24,7 @@ import { withAge } from "./rules/snapshot.ts";
 import type { Member } from "../model/topology.ts";
 import { isInDoubt } from "../topology/rules/lineage.ts";
 import { isBarred } from "../model/role-event.ts";
+import { isManaged } from "../topology/presumed-primary.ts";
 import { isProber } from "./monitor-lease.ts";
 
 /**
@@ -85,6 +86,8 @@ function endpointReportOf(
     ...(failure && { failure }),
     ...followedBy(member, decidedAt),
     ...(isBarred(member.role) && !isInDoubt(client.topology, member) && member.said &&
+      // A bar records another database, except at a service, where no decisions are recorded.
+      (!member.isOtherDatabase || isManaged(client, endpoint)) &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...confirmedRoleOf(client, endpoint, now),
     ...(lag && { lag }),

@@ -12,6 +12,7 @@ import { findMember, isAlike } from "../topology/rules/members.ts";
 import { RECENT_MS } from "../topology/rules/primary-contest.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { updateTopology } from "../topology/update-topology.ts";
+import { applyDatabaseBars, barScope } from "./database-bars.ts";
 import type { CachedSnapshot } from "./rules/merge.ts";
 import { readBy } from "./rules/read-json.ts";
 import { HISTORY } from "./rules/read-wire.ts";
@@ -32,7 +33,8 @@ export function applyDecisions(
   sharedState: SharedState,
   cached: CachedSnapshot,
 ): DecisionRecord {
-  const record = recordIn(client.topology, decides(client) ? cached.endpoints : []);
+  const stored = recordIn(client.topology, decides(client) ? cached.endpoints : []);
+  const record = applyDatabaseBars(client, stored);
   const isNew = record.number > sharedState.decisionNumber;
   if (isNew) sharedState.decisionNumber = record.number;
   const { topology: before, settings } = client;
@@ -95,7 +97,7 @@ export function proposedDecisions(
   const isRecorded = record.primary !== undefined &&
     isSamePrimary(topology, decision, record.primary);
   if (!isRecorded && isOlderThanRecord(chosen, record)) return nothing;
-  const bars = unrecordedBars(topology, record);
+  const bars = unrecordedBars(client, record);
   const { id, baseline: _, ...primary } = decision;
   return isRecorded && bars.size === 0 ? bars : bars.set(id, primary);
 }
@@ -110,10 +112,12 @@ function isOlderThanRecord({ said: lastReport }: Member, { primary }: DecisionRe
   return (lastReport?.at ?? 0) < (primary?.at ?? -Infinity);
 }
 
-function unrecordedBars({ members }: Topology, record: DecisionRecord): Map<string, Decision> {
+function unrecordedBars(client: SharingClient, record: DecisionRecord): Map<string, Decision> {
   const bars = new Map<string, Decision>();
-  for (const member of members) {
-    const own = currentBar(member);
+  for (const member of client.topology.members) {
+    const own = currentBar(
+      member.isOtherDatabase ? { ...member, system: barScope(client) } : member,
+    );
     if (own && isStorable(own) && lacksBar(record, member.endpoint.id, own)) {
       bars.set(member.endpoint.id, own);
     }

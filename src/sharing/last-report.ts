@@ -15,6 +15,7 @@ import { sync } from "./sync.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
 import { allDelivered } from "../observability/alert-state.ts";
+import { settlesDoubt } from "../topology/doubted-database.ts";
 import { hasDoubtedRole } from "../topology/presumed-primary.ts";
 
 /** A report that is due later than this is left to the timer (our choice). */
@@ -69,7 +70,7 @@ function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolea
     !shared.adopted;
   return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
     (failed > 0 || hasDoubtedRole(client) || lastToldRole !== member.role ||
-      isOverdue(client, endpoint));
+      settlesDoubt(client, endpoint) || isOverdue(client, endpoint));
 }
 
 function isBeingMeasured(client: SharingClient, endpoint: SharingEndpoint): boolean {

@@ -181,9 +181,9 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "hedge.afterMs": "A read without a response for this long is sent to a second endpoint too.",
   "hedge.minMs": 'With `after: "p95"`: the shortest time before a second attempt.',
   "logQueries.slowMs": "Logs only the statements that took at least this long.",
-  "sharing.timeoutMs": "The timeout of a request to the store; no call waits for it.",
+  "sharing.timeoutMs": "The timeout of a request to the store.",
   "sharing.coldWaitMs":
-    "How long the first calls of a new isolate wait for the shared state; 0: not at all.",
+    "How long the first calls of a new isolate wait for the shared state; 0: not at all. Unless you set it, a call for the primary waits up to `timeoutMs` while another server may have that role.",
   "sharing.quietSyncMs": "Time between two syncs with the store while all endpoints are healthy.",
   "sharing.busySyncMs":
     "Time between two syncs after an endpoint has failed or come back. It grows to `quietSyncMs` as an outage lasts.",

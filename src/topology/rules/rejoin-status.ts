@@ -6,6 +6,7 @@
  */
 
 import { primaryOf } from "./members.ts";
+import { whyOtherDatabase } from "./other-database.ts";
 import { declaredId } from "../../model/endpoint.ts";
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
@@ -69,6 +70,12 @@ function statusOf(
 ): Omit<RejoinStatus, "since"> {
   const { topology, member, report } = context;
   const { epoch } = topology;
+  const otherDatabase = whyOtherDatabase(topology, member);
+  if (otherDatabase !== undefined) {
+    const because = `Nothing is sent there, because ${otherDatabase}. ` +
+      "Correct the database's name in the URL, or remove the endpoint";
+    return { state: "foreign", because };
+  }
   if (member.role === "foreign") {
     return {
       state: "foreign",
