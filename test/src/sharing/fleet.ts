@@ -3,10 +3,25 @@
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
 import { StagedStore } from "../../support/stage/shared.ts";
-import { replicated } from "../topology/history.ts";
+import { replicated, type Server } from "../topology/history.ts";
 import { Platform } from "../topology/platform.ts";
 
-export function fleet(count = 2) {
+export interface Fleet extends ReturnType<typeof replicated> {
+  readonly p: Platform;
+  readonly a: Server;
+  readonly b: Server;
+  readonly store: StagedStore;
+  readonly create: (options?: Partial<HoldfastOptions>) => Holdfast;
+  readonly writeOnce: (
+    timeoutMs?: number,
+    options?: Partial<HoldfastOptions>,
+  ) => ReturnType<Platform["write"]>;
+  readonly traffic: (seconds: number, ...clients: Holdfast[]) => Promise<void>;
+  readonly record: () => (string | undefined)[];
+  readonly failOverAndReturn: (warm: Holdfast) => Promise<void>;
+}
+
+export function fleet(count = 2): Fleet {
   const p = new Platform();
   const { servers, endpoints } = replicated(p, count);
   const store = new StagedStore(p.clock);
@@ -52,7 +67,7 @@ export function fleet(count = 2) {
 }
 
 /** `a` is silent, and a warm client has followed `b`. */
-export async function afterFailover(count?: number) {
+export async function afterFailover(count?: number): Promise<Fleet & { warm: Holdfast }> {
   const f = fleet(count);
   const warm = f.create();
   await f.traffic(3, warm);

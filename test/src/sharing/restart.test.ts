@@ -2,7 +2,7 @@
 
 import { describe, expect, test, vi } from "vitest";
 import { connectFailure } from "../../../adapters/connectors/scripted/condition.ts";
-import { workersKv } from "../../../adapters/stores/workers-kv/mod.ts";
+import { type KvNamespace, workersKv } from "../../../adapters/stores/workers-kv/mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
 import { reportPositions } from "../../support/stage/positions.ts";
@@ -15,6 +15,8 @@ const CALLS = {
   write: (db) => db.query("insert into t values (1)"),
   transaction: (db) => db.transaction((tx) => tx.query("insert into t values (1)")),
 } satisfies Record<string, Call>;
+
+const NO_STORE: object = { store: undefined };
 
 const refusal = (code: string, message: string) =>
   connectFailure(code, { origin: "server", message, report: { severity: "FATAL" } });
@@ -63,7 +65,7 @@ describe.each([
     test("waits with KV alone, which is written once", async () => {
       const { once, restart } = oneServer();
       let text: string | null = null;
-      const put = vi.fn(async (_key: string, value: string) => void (text = value));
+      const put = vi.fn<KvNamespace["put"]>(async (_key, value) => void (text = value));
       const options = () => ({ store: workersKv({ get: async () => text, put }) });
       await once(call, options());
       expect(put).toHaveBeenCalledTimes(1);
@@ -79,7 +81,7 @@ describe.each([
       const { a, clock, once, restart } = oneServer();
       Object.assign(a, { condition: "refusingLogins", loginRefusal: refusal(code, message) });
       clock.after(20, restart);
-      expect((await once(call, { store: undefined })).error).toBeUndefined();
+      expect((await once(call, NO_STORE)).error).toBeUndefined();
     });
 
     test("fails at once where nobody had an answer, and names an option that waits", async () => {
@@ -141,7 +143,7 @@ test("a read with a bookmark waits for a primary that is listed as a replica", a
         connector: b,
       }],
       readPreference: "secondaryPreferred",
-      store: undefined,
+      ...NO_STORE,
     });
   const writer = open().session();
   await clock.runUntil(CALLS.write(writer));
