@@ -20,6 +20,7 @@ export type BenchmarkName =
   | "worker"
   | "startup"
   | "workloads"
+  | "restart"
   | "failover"
   | "sessions"
   | "requests"
@@ -63,6 +64,7 @@ export const PARTS: readonly BenchmarkName[] = [
   "worker",
   "startup",
   "workloads",
+  "restart",
   "failover",
   "sessions",
   "requests",
@@ -96,6 +98,8 @@ Compares holdfast with its alternatives:
   workloads   eighteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle
+  restart     failed requests while a single server is off for 12 s, with a new isolate (workerd) for each request:
+              with a Durable Object, KV and no store, beside pg and postgres.js
   failover    time from the primary's SIGKILL or SIGSTOP to the next acknowledged write, and the pause of
               a planned switchover, beside pgpool-II and postgres.js with several hosts
   sessions    requests that write and read what they wrote, from replicas a little behind: by a session's

@@ -23,6 +23,7 @@ import { poolReport } from "./pool/report.ts";
 import { type BenchReports, benchResult, isComplete, reportLines } from "./report.ts";
 import { measureRequests, type RequestsEffort } from "./requests/measure.ts";
 import { requestsReport } from "./requests/report.ts";
+import { measureRestart, type RestartEffort } from "./restart/measure.ts";
 import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { measureSessions, type SessionsEffort } from "./sessions/measure.ts";
 import { sessionsReport } from "./sessions/report.ts";
@@ -47,6 +48,7 @@ interface Efforts {
   readonly worker: WorkerEffort;
   readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
+  readonly restart: RestartEffort;
   readonly failover: FailoverEffort;
   readonly sessions: SessionsEffort;
   readonly requests: RequestsEffort;
@@ -66,6 +68,7 @@ const FULL: Efforts = {
   worker: { rounds: 45, countedRounds: 3 },
   startup: { rounds: 36 },
   workloads: { rounds: 11, warmUpMs: 400, turnMs: 120, memoryMs: 400 },
+  restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
   requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },
@@ -83,6 +86,7 @@ const QUICK: Efforts = {
   worker: { rounds: 3, countedRounds: 1 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpMs: 10, turnMs: 30, memoryMs: 30 },
+  restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
   failover: { rounds: 2, slowRounds: 1, warmUpMs: 700, watchMs: 8_000 },
   sessions: { rounds: 1, warmUpMs: 300, turnMs: 500 },
   requests: { rounds: 1, warmUpMs: 300, turnMs: 500 },
@@ -144,6 +148,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
     worker: await when("worker", async () => workerReport(worker, await measureWorker(worker))),
     startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
+    restart: await when("restart", () => measureRestart(efforts.restart)),
     failover: await when(
       "failover",
       async () => failoverReport(failover, await measureFailover(failover)),

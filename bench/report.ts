@@ -13,6 +13,8 @@ import { fleetFigures, fleetLines, type FleetReport } from "./fleet/report.ts";
 import { httpFigures, httpLines, type HttpReport } from "./http/report.ts";
 import { poolFigures, poolLines, type PoolReport } from "./pool/report.ts";
 import { requestsFigures, requestsLines, type RequestsReport } from "./requests/report.ts";
+import type { RestartReport } from "./restart/measure.ts";
+import { restartFigures, restartLines } from "./restart/report.ts";
 import { sessionsFigures, sessionsLines, type SessionsReport } from "./sessions/report.ts";
 import { slowFigures, slowLines, type SlowReport } from "./slow/report.ts";
 import type { StartupReport } from "./startup/measure.ts";
@@ -47,6 +49,7 @@ export interface BenchReports {
   readonly worker?: WorkerReport | undefined;
   readonly startup?: StartupReport | undefined;
   readonly workloads?: WorkloadsReport | undefined;
+  readonly restart?: RestartReport | undefined;
   readonly failover?: FailoverReport | undefined;
   readonly sessions?: SessionsReport | undefined;
   readonly requests?: RequestsReport | undefined;
@@ -73,7 +76,7 @@ export function benchResult(place: BenchMachine, parts: BenchReports): BenchResu
 /** Whether every required figure was measured. */
 export function isComplete(result: BenchResult): boolean {
   const { core, throughput, slow, pool, away, fleet, edge, worker, workloads, failover } = result;
-  const { startup, sessions, requests, streams, http } = result;
+  const { startup, restart, sessions, requests, streams, http } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -87,6 +90,7 @@ export function isComplete(result: BenchResult): boolean {
     ...(worker === undefined ? [] : workerFigures(worker)),
     ...(startup === undefined ? [] : startup.starts.map(({ firstRowMs }) => firstRowMs)),
     ...(workloads === undefined ? [] : workloadsFigures(workloads)),
+    ...(restart === undefined ? [] : restartFigures(restart)),
     ...(failover === undefined ? [] : failoverFigures(failover)),
     ...(sessions === undefined ? [] : sessionsFigures(sessions)),
     ...(requests === undefined ? [] : requestsFigures(requests)),
@@ -110,6 +114,7 @@ export function reportLines(result: BenchResult): readonly string[] {
     worker,
     startup,
     workloads,
+    restart,
     failover,
     sessions,
     requests,
@@ -129,6 +134,7 @@ export function reportLines(result: BenchResult): readonly string[] {
     ...(worker === undefined ? [] : workerLines(worker)),
     ...(startup === undefined ? [] : startupLines(startup)),
     ...(workloads === undefined ? [] : workloadsLines(workloads)),
+    ...(restart === undefined ? [] : restartLines(restart)),
     ...(failover === undefined ? [] : failoverLines(failover)),
     ...(sessions === undefined ? [] : sessionsLines(sessions)),
     ...(requests === undefined ? [] : requestsLines(requests)),

@@ -7,16 +7,11 @@
 import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { ROOT } from "../../scripts/step.ts";
 import { fileIn } from "../../test/package/docs/blocks.ts";
-import { bundle } from "../../test/system/workerd/bundle.ts";
-import {
-  COMPATIBILITY_DATE,
-  startWorkerd,
-  type Workerd,
-} from "../../test/system/workerd/workerd.ts";
+import type { Workerd } from "../../test/system/workerd/workerd.ts";
 import { instant } from "../instant.ts";
+import { startHost } from "../isolate-host.ts";
 import { checkRows, type Driver, DRIVERS, runIn, SELECT, type Setup } from "./setup.ts";
 
 export const VITE_PACKAGES = "vite@8.4.6 @cloudflare/vite-plugin@1.72.0";
@@ -34,8 +29,6 @@ const POSTGRES_JS_WORKER = `import postgres from "postgres-4";
 /** What each variant adds to Vite's configuration. */
 const VARIANTS = { "Worker, Vite": "", "Worker, Vite, minified": "build: { minify: true }" };
 
-/** The fleet test's host starts an isolate for each request, and its region connects that to the Durable Object. */
-const FLEET = new URL("../../test/system/fleet/readme/", import.meta.url);
 /** What an isolate does after its response must not be timed as part of the next start. */
 const PAUSE_MS = 100;
 
@@ -55,7 +48,7 @@ export async function viteSetups(
   for (const [title, setting] of Object.entries(VARIANTS)) {
     for (const driver of DRIVERS) {
       const file = await build(folder, driver, setting);
-      const workerd = resources.use(await startHost(file, urls));
+      const workerd = resources.use(await startHost(readFileSync(file, "utf8"), urls));
       setups.push({
         title,
         driver,
@@ -84,25 +77,6 @@ async function build(folder: string, driver: Driver, setting: string): Promise<s
   throw new Error(
     `Vite did not build exactly one module for ${driver}: ${file} ${others.join(" ")}`,
   );
-}
-
-async function startHost(file: string, urls: Urls): Promise<Workerd> {
-  const contents = `export { HoldfastCoordinator as HOLDFAST } from ${JSON.stringify(file)};
-    export { default, Objects } from "./host-worker.ts";`;
-  const stdin = { contents, resolveDir: fileURLToPath(FLEET) };
-  const modules = {
-    "main.js": `import "./region.js"; export { default } from "./worker.js";`,
-    "region.js": await bundle(new URL("region.ts", FLEET)),
-    "worker.js": readFileSync(file, "utf8"),
-  };
-  const code = { compatibilityDate: COMPATIBILITY_DATE, mainModule: "main.js", modules };
-  return await startWorkerd({
-    entry: { text: await bundle(FLEET, {}, { entryPoints: [], stdin }) },
-    objects: ["HOLDFAST"],
-    services: ["Objects"],
-    loaders: ["LOADER"],
-    bindings: { ...urls, code, regions: {} },
-  });
 }
 
 async function timeStart(workerd: Workerd, driver: Driver): Promise<number> {

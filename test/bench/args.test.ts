@@ -21,6 +21,7 @@ describe("parse()", () => {
         "worker",
         "startup",
         "workloads",
+        "restart",
         "failover",
         "sessions",
         "requests",
