@@ -8,12 +8,13 @@ const MAX_QUEUE_MS = 1_000;
 /** Sends one request, which runs `work` at the store. */
 export type Link = <T>(work: () => T | Promise<T>) => Promise<T>;
 
-/** A round trip takes 10 to 30 ms. A request is served even if its sender has ended meanwhile. */
+/** Nearby, a round trip takes 10 to 30 ms. A request is served even if its sender has ended meanwhile. */
 export function link(world: World, requestsPerSecond: number): Link {
   let freeAt = 0;
   async function send<T>(work: () => T | Promise<T>): Promise<T> {
     world.usage.storeRequests++;
-    const oneWayMs = 5 + Math.round(world.random() * 10);
+    const { storeRoundTripMs = 10 + 2 * Math.round(world.random() * 10) } = world;
+    const oneWayMs = storeRoundTripMs / 2;
     await world.delay(oneWayMs);
     try {
       const { now } = world.agenda;

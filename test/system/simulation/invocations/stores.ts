@@ -32,8 +32,8 @@ export function startStore(
   world: World,
   name: StoreName,
   coordinatorOptions: () => HoldfastOptions,
+  kv: KvNamespace = kvNamespace(world),
 ): () => Store | undefined {
-  const kv = kvNamespace(world);
   const object = objectNamespace(world, coordinatorOptions);
   const redis = upstash(world);
   const deno = denoKv(world);

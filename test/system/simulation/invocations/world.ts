@@ -82,6 +82,8 @@ export class World implements Disposable {
     after: (delayMs, wake) => this.#timer(delayMs, wake),
     background: (delayMs, wake) => this.#timer(delayMs, wake),
   };
+  /** The round trip to a distant store. `undefined`: it is near. */
+  storeRoundTripMs: number | undefined;
   /** Called when nothing more can happen before time passes. */
   onRest: (() => void) | undefined;
   readonly #current = new AsyncLocalStorage<Invocation>();

@@ -1,6 +1,6 @@
 /** What can happen to a server, when, and how often. */
 
-import type { Cluster } from "./cluster.ts";
+import { BAR_MS, type Cluster } from "./cluster.ts";
 import type { Server, State } from "./server.ts";
 
 interface Action {
@@ -8,6 +8,9 @@ interface Action {
   weight(server: Server, cluster: Cluster): number;
   /** Absent for an operator's command, which a client runs. */
   run?(server: Server, cluster: Cluster): void;
+  /** The step takes so long, and then `end` runs. */
+  readonly durationMs?: number;
+  end?(server: Server): void;
 }
 
 export type ActionName =
@@ -16,6 +19,9 @@ export type ActionName =
   | "freeze"
   | "partition"
   | "reject"
+  | "restart"
+  | "reboot"
+  | "stayAway"
   | "resume"
   | "promote"
   | "repoint"
@@ -49,12 +55,36 @@ function fault(state: State): Action {
   };
 }
 
+/** Whether a primary that this server has replaced is running. */
+const hasBarredRival = (server: Server, cluster: Cluster): boolean =>
+  cluster.servers.some((one) => one.isUp && cluster.barredFor(one) === server);
+
+/** A fault that ends while calls wait. It matters most for the only server, and beside a replaced primary. */
+function outage(state: State, durationMs: number): Action {
+  return {
+    ...fault(state),
+    weight(server, cluster) {
+      const isCritical = cluster.servers.length === 1 || hasBarredRival(server, cluster);
+      return when(server.isUp, isCritical ? 15 : 1);
+    },
+    durationMs,
+    end: (server) => server.resume(),
+  };
+}
+
 export const ACTIONS: Readonly<Record<ActionName, Action>> = {
   crash: fault("crashed"),
   stop: fault("stopped"),
   freeze: fault("frozen"),
   partition: fault("partitioned"),
   reject: fault("rejecting"),
+  restart: outage("stopped", 12_000),
+  reboot: outage("crashed", 20_000),
+  stayAway: {
+    weight: (server, cluster) => when(!server.isUp && hasBarredRival(server, cluster), 8),
+    run() {},
+    durationMs: BAR_MS,
+  },
   resume: { weight: ({ isUp }) => when(!isUp, 20), run: (server) => server.resume() },
   promote: {
     weight: (server, cluster) =>
@@ -125,6 +155,6 @@ export const ACTIONS: Readonly<Record<ActionName, Action>> = {
   },
   choose: {
     weight: (server, cluster) =>
-      when(server.isUp && server.isPrimary && cluster.primaryBeside(server) !== undefined, 8),
+      when(server.isUp && server.isPrimary && cluster.rivalOf(server) !== undefined, 8),
   },
 };

@@ -11,6 +11,7 @@ import type { Invocation, World } from "../invocations/world.ts";
 import type { Cluster } from "./cluster.ts";
 import { listen } from "./connector.ts";
 import type { History } from "./history.ts";
+import { KV_AGE_MS, staleKvNamespace } from "./stale-kv.ts";
 
 export type Trace = (who: string, what: unknown) => void;
 export type Handler<T> = (db: Holdfast, ctx: Invocation) => Promise<T>;
@@ -19,6 +20,8 @@ export type ClientKind = "warm" | "new" | "storeless" | "operator";
 
 export class Clients {
   readonly warm: Holdfast;
+  /** How long after the warm client's decision a new client may still read a record without it. */
+  readonly recordDelayMs: number;
   readonly #world: World;
   readonly #isProcess: boolean;
   readonly #trace: Trace;
@@ -30,11 +33,13 @@ export class Clients {
     this.#world = world;
     this.#isProcess = platform === "processes";
     this.#trace = trace;
+    this.recordDelayMs = store === "kv" ? KV_AGE_MS : 0;
     this.#connectors = cluster.servers.map((server) => listen(world, cluster, server));
     this.#store = startStore(
       world,
       store,
       () => Holdfast.optionsOf(this.#create("coordinator")) as HoldfastOptions,
+      staleKvNamespace(world),
     );
     this.warm = this.#create("warm");
   }
@@ -42,7 +47,7 @@ export class Clients {
   request<T>(kind: ClientKind, handler: Handler<T>): Promise<T> {
     if (kind === "warm" && this.#isProcess) return handler(this.warm, this.#world.current);
     return new Promise((resolve, reject) => {
-      this.#world.invoke(0, async (ctx) => {
+      this.#world.invoke(kind === "warm" ? 0 : 1, async (ctx) => {
         const db = kind === "warm" ? this.warm : this.#create(kind);
         await handler(db, ctx).then(resolve, reject);
         if (this.#isProcess) await db.close();

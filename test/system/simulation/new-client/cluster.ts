@@ -3,11 +3,14 @@
 import { type Data, forked, Server } from "./server.ts";
 
 const DAY_MS = 86_400_000;
+/** How long a replaced primary stays barred while its successor is absent. */
+export const BAR_MS = 600_000;
 
 interface Failover {
   readonly old: Server;
   readonly promoted: Server;
-  hasTakenWrites: boolean;
+  /** When the promoted server took its first write. */
+  writtenAt: number | undefined;
 }
 
 export class Cluster {
@@ -15,10 +18,12 @@ export class Cluster {
   /** The server of the application's last write. */
   lastWritten: Server;
   readonly #backup: Data;
+  readonly #now: () => number;
   #failovers: Failover[] = [];
   #systems = 1;
 
   constructor(count: number, now: () => number) {
+    this.#now = now;
     const yesterday = now() - DAY_MS;
     this.#backup = {
       system: "1",
@@ -51,9 +56,26 @@ export class Cluster {
 
   /** Whether the server that was promoted in its place has taken writes, and can be reached. */
   isReplaced(server: Server): boolean {
-    return this.#failovers.some(({ old, promoted, hasTakenWrites }) =>
-      old === server && hasTakenWrites && promoted.isUp
+    return this.#failovers.some(({ old, promoted, writtenAt }) =>
+      old === server && writtenAt !== undefined && promoted.isUp
     );
+  }
+
+  /**
+   * The successor for whose sake a client with a store must not use the server, if it knows what happened up to
+   * `knownAt`. An operator's command ends that, and so does a new data directory for either server: the successor then
+   * answers as a replica or as a backup, or the old server can be promoted anew.
+   */
+  barredFor(server: Server | undefined, knownAt: number = this.#now()): Server | undefined {
+    return this.#failovers.find(({ old, promoted, writtenAt = Infinity }) =>
+      old === server && writtenAt <= knownAt &&
+      (promoted.isUp || this.#now() - promoted.lostAt < BAR_MS)
+    )?.promoted;
+  }
+
+  /** The primary from which an operator can take the role for this server. */
+  rivalOf(server: Server): Server | undefined {
+    return this.primaryBeside(server) ?? this.barredFor(server);
   }
 
   /** The application's writes. */
@@ -62,8 +84,8 @@ export class Cluster {
     server.hasWritten = true;
     this.lastWritten = server;
     // An old primary that was rightly written to is the primary again.
-    if (!this.isReplaced(server)) this.reinstate(server);
-    for (const one of this.#failovers) if (one.promoted === server) one.hasTakenWrites = true;
+    if (this.barredFor(server) === undefined) this.reinstate(server);
+    for (const one of this.#failovers) if (one.promoted === server) one.writtenAt ??= this.#now();
     this.replicate();
   }
 
@@ -80,7 +102,7 @@ export class Cluster {
   promote(promoted: Server): void {
     const old = this.lastWritten;
     if (!old.isUp && old.isPrimary && old.data.system === promoted.data.system) {
-      this.#failovers.push({ old, promoted, hasTakenWrites: false });
+      this.#failovers.push({ old, promoted, writtenAt: undefined });
     }
     promoted.promote();
   }

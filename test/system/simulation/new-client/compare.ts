@@ -1,41 +1,36 @@
 /** Sends the same requests to the warm client and to new ones, and yields the differences. */
 
 import { isDeepStrictEqual } from "node:util";
-import type { World } from "../invocations/world.ts";
-import type { ClientKind, Clients, Handler, Trace } from "./clients.ts";
 import type { Cluster } from "./cluster.ts";
 import { DRY_WRITE, READ } from "./connector.ts";
-import { freshStatus, type Outcome, statement, statusOf, visit } from "./requests.ts";
+import {
+  freshStatus,
+  type Outcome,
+  primaryRead,
+  statement,
+  statusOf,
+  transaction,
+  visit,
+} from "./requests.ts";
+import { ask, askBoth, describeBoth, type Difference, type Scene } from "./scene.ts";
 import type { Server } from "./server.ts";
 
 const MAX_EXTRA_WAIT_MS = 1_000;
 
-export interface Difference {
-  /** The same for all instances of one fault: it names no server and no time. */
-  readonly kind: string;
-  readonly detail: string;
-}
-
-export interface Scene {
-  readonly world: World;
-  readonly cluster: Cluster;
-  readonly clients: Clients;
-  readonly trace: Trace;
-}
-
 /** `chosen` is the server that an operator's command has just made the primary. */
-export async function* compareWrites(
+export async function* comparePrimaryCalls(
   scene: Scene,
   chosen: Server | undefined,
 ): AsyncGenerator<Difference> {
-  const write = (kind: ClientKind): Promise<Outcome> =>
-    ask(scene, kind, "write", statement(DRY_WRITE));
-  const [warm, fresh, storeless] = await Promise.all([
-    write("warm"),
-    write("new"),
-    write("storeless"),
+  const [[warm, fresh], transactions, reads, storeless] = await Promise.all([
+    askBoth(scene, "write", statement(DRY_WRITE)),
+    askBoth(scene, "transaction", transaction(DRY_WRITE)),
+    askBoth(scene, "read of the primary", primaryRead(READ)),
+    ask(scene, "storeless", "write", statement(DRY_WRITE)),
   ]);
   yield* compareOutcomes(scene.cluster, "write", warm, fresh);
+  yield* compareOutcomes(scene.cluster, "transaction", ...transactions);
+  yield* compareOutcomes(scene.cluster, "read of the primary", ...reads);
   for (const [who, { result }] of Object.entries({ new: fresh, storeless })) {
     const server = scene.cluster.find(result);
     if (server !== undefined && scene.cluster.isReplaced(server)) {
@@ -63,10 +58,8 @@ export async function* compareReads(
 ): AsyncGenerator<Difference> {
   const { cluster, clients } = scene;
   const read = cookie === undefined ? statement(READ) : visit(READ, cookie);
-  const [first, fresh] = await Promise.all([
-    ask(scene, "warm", name, read),
-    ask(scene, "new", name, read),
-  ]);
+  const [first, fresh] = await askBoth(scene, name, read);
+  if (isReplicaReadWithoutRecord(scene, fresh)) return;
   const areReplicas = [first, fresh].every(({ result }) =>
     cluster.find(result)?.isPrimary === false
   );
@@ -85,7 +78,29 @@ export async function* compareReads(
   yield* compareOutcomes(cluster, name, warm, fresh);
 }
 
+/** The default of `sharing.coldWaitMs`. */
+const COLD_WAIT_MS = 100;
+/** A login, a bookmark's check and the read. */
+const MAX_READ_MS = 30;
+
+/** A replica's read does not wait for a distant store, so it cannot know which replicas the record bars. */
+function isReplicaReadWithoutRecord({ world, cluster }: Scene, read: Outcome): boolean {
+  const { storeRoundTripMs = 0 } = world;
+  return cluster.find(read.result)?.isPrimary === false && storeRoundTripMs >= COLD_WAIT_MS &&
+    read.elapsedMs <= storeRoundTripMs + MAX_READ_MS;
+}
+
 export async function* compareStatus(scene: Scene): AsyncGenerator<Difference> {
+  const { recordDelayMs } = scene.clients;
+  if (recordDelayMs > 0) {
+    // An alert may have begun or ended since KV's copy was written. Only a difference that outlasts the copy counts.
+    if ((await statusDifferences(scene).next()).done === true) return;
+    await scene.world.delay(recordDelayMs);
+  }
+  yield* statusDifferences(scene);
+}
+
+async function* statusDifferences(scene: Scene): AsyncGenerator<Difference> {
   await untilSteady(scene);
   const [warm, fresh] = await Promise.all([
     ask(scene, "warm", "status", freshStatus),
@@ -117,26 +132,13 @@ async function untilSteady({ world, clients: { warm } }: Scene): Promise<void> {
   }
 }
 
-async function ask<T>(
-  { clients, trace }: Scene,
-  kind: ClientKind,
-  name: string,
-  handler: Handler<T>,
-): Promise<T> {
-  trace(kind, `> ${name}`);
-  const answer = await clients.request(kind, handler);
-  trace(kind, `< ${name} ${JSON.stringify(answer)}`);
-  return answer;
-}
-
 function* compareOutcomes(
   cluster: Cluster,
   name: string,
   warm: Outcome,
   fresh: Outcome,
 ): Generator<Difference> {
-  const detail =
-    `warm ${warm.result} in ${warm.elapsedMs} ms, new ${fresh.result} in ${fresh.elapsedMs} ms`;
+  const detail = describeBoth(warm, fresh);
   if (!isSame(cluster, warm, fresh)) {
     yield {
       kind: `${name}: warm ${classify(cluster, warm)}, new ${classify(cluster, fresh)}`,

@@ -19,7 +19,8 @@ function* simpler(history: History): Generator<History> {
       yield { ...history, steps: steps.toSpliced(at, count) };
     }
   }
-  if (servers > 2) yield { ...history, servers: 2 };
+  if (servers > 1) yield { ...history, servers: servers - 1 };
+  if (history.roundTripMs !== undefined) yield { ...history, roundTripMs: undefined };
   for (const [at, step] of steps.entries()) {
     if (step.isBrief) yield { ...history, steps: steps.with(at, { ...step, isBrief: false }) };
   }

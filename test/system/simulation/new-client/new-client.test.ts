@@ -1,5 +1,6 @@
 /**
- * A new client on a store does what a warm one does, after each step of a random history.
+ * A new client on a store does what a warm one does, during short faults and after each step of a random history.
+ * Neither uses a primary that is barred as replaced.
  *
  * - `HOLDFAST_HISTORY=<a seed, or the text that a failure prints>` replays one history, with every client's events.
  * - `HOLDFAST_SURVEY=100` plays so many seeds, from `HOLDFAST_SEED`, and lists their differences by kind.
@@ -18,12 +19,21 @@ import { type Finding, play } from "./play.ts";
 
 const { HOLDFAST_HISTORY: REPLAY, HOLDFAST_SURVEY: SURVEY, HOLDFAST_KIND: KIND } = process.env;
 
-/** Histories from later seeds that have shown a difference. */
-const FOUND = [
-  "88 redis workers 2: walReceiver db1, partition db1, autovacuum db1, promote db2, resume db1",
-  "151 redis processes 3: crash db1, promote db3, resume db1, autovacuum db1",
-  "345 object workers 3: reject db1, promote db3, resume db1, choose db3",
-];
+/** Shrunk histories that have shown a difference. */
+const EXAMPLES = {
+  "an old primary returns with an unlisted standby":
+    "88 redis workers 2: walReceiver db1, partition db1, autovacuum db1, promote db2, resume db1",
+  "autovacuum runs on an old primary":
+    "151 redis processes 3: crash db1, promote db3, resume db1, autovacuum db1",
+  "an operator confirms the promoted server":
+    "345 object workers 3: reject db1, promote db3, resume db1, choose db3",
+  "the only server reboots": "8 object workers 1: reboot db1",
+  "the only server reboots, with KV alone": "3 kv workers 1: reboot db1",
+  "the true primary crashes while the replaced one runs":
+    "9 redis workers 2: stop db1, promote db2, resume db1, crash db2",
+  "the store is distant, the replaced primary returns, and the true one reboots":
+    "1 object@400 workers 2: partition db1, promote db2, resume db1, reboot db2",
+};
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const isWanted = ({ kind }: Finding): boolean => new RegExp(KIND ?? "").test(kind);
@@ -47,12 +57,20 @@ async function differences(): Promise<string[]> {
   if (REPLAY !== undefined) {
     return (await play(parseHistory(REPLAY), print)).filter(isWanted).map(formatFinding);
   }
-  for (const history of [...FOUND.map(parseHistory), ...histories(seedCount(45))]) {
+  for (const history of histories(seedCount(45))) {
     const finding = (await play(history)).find(isWanted);
     if (finding !== undefined) return [formatFinding(await shrink(finding))];
   }
   return [];
 }
+
+test.runIf((REPLAY ?? SURVEY) === undefined).each(Object.entries(EXAMPLES))(
+  "%s",
+  async (_, text) => {
+    const findings = await play(parseHistory(text));
+    expect(findings.filter(isWanted).map(formatFinding).join("\n")).toBe("");
+  },
+);
 
 test("a new client does what a warm one does, and never writes to an old primary", async () => {
   expect((await differences()).join("\n")).toBe("");

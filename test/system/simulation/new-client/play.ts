@@ -4,17 +4,13 @@ import { Invocation, World } from "../invocations/world.ts";
 import { ACTIONS } from "./actions.ts";
 import { Clients, type Trace } from "./clients.ts";
 import { Cluster } from "./cluster.ts";
-import {
-  compareReads,
-  compareStatus,
-  compareWrites,
-  type Difference,
-  type Scene,
-} from "./compare.ts";
+import { comparePrimaryCalls, compareReads, compareStatus } from "./compare.ts";
 import { READ, WRITE } from "./connector.ts";
+import { compareDuringFault } from "./during-fault.ts";
 import type { History, Step } from "./history.ts";
 import { roleOf } from "./reports.ts";
 import { failover, statement, visit } from "./requests.ts";
+import { checkingBars, type Difference, type Scene } from "./scene.ts";
 import type { Server } from "./server.ts";
 
 /** A history that takes longer has a call that hangs. */
@@ -25,8 +21,10 @@ export interface Finding extends Difference {
   readonly history: History;
 }
 
+/** Returns the first difference of each kind. */
 export async function play(history: History, log?: (line: string) => void): Promise<Finding[]> {
   using world = new World(history.seed, history.platform);
+  world.storeRoundTripMs = history.roundTripMs;
   const { agenda } = world;
   const trace: Trace = (who, what) =>
     log?.(
@@ -34,11 +32,18 @@ export async function play(history: History, log?: (line: string) => void): Prom
         typeof what === "string" ? what : JSON.stringify(what)
       }`,
     );
+  const findings: Finding[] = [];
+  const played: Step[] = [];
+  const report = (difference: Difference): void => {
+    trace("DIFFERENCE", difference);
+    if (findings.some(({ kind }) => kind === difference.kind)) return;
+    findings.push({ ...difference, history: { ...history, steps: [...played] } });
+  };
   const progress = { isOver: false };
   const playing = world.within(new Invocation(0), () => {
     const cluster = new Cluster(history.servers, Date.now);
     const clients = new Clients(world, cluster, history, trace);
-    return playSteps({ world, cluster, clients, trace }, history);
+    return playSteps({ world, cluster, clients, trace, report }, history.steps, played);
   });
   void Promise.allSettled([playing]).then(() => progress.isOver = true);
   while (!progress.isOver) {
@@ -47,7 +52,8 @@ export async function play(history: History, log?: (line: string) => void): Prom
     }
     await world.runUntil(agenda.now + 5_000);
   }
-  return await playing;
+  await playing;
+  return findings;
 }
 
 const WARM_UP_MS = 15_300;
@@ -55,29 +61,31 @@ const BRIEF_MS = 3_000;
 /** A health check's interval, and the 40 s after which a client follows the only primary at the latest. */
 const SETTLE_MS = 55_000;
 
-async function playSteps(scene: Scene, history: History): Promise<Finding[]> {
-  const { world, cluster, clients, trace } = scene;
-  const findings: Finding[] = [];
+/** `played` receives each step as it begins. */
+async function playSteps(scene: Scene, steps: readonly Step[], played: Step[]): Promise<void> {
+  const { world, cluster, clients, trace, report } = scene;
   startTraffic(scene);
-  await world.delay(WARM_UP_MS);
+  await world.delay(WARM_UP_MS + clients.recordDelayMs);
+  const duringFaults: Promise<void>[] = [];
   let cookie: string | undefined;
   let isSettled = true;
-  for (const [index, step] of history.steps.entries()) {
+  for (const step of steps) {
     if (isSettled) cookie = (await clients.request("warm", visit(WRITE))).cookie ?? cookie;
-    const chosen = await apply(scene, step);
-    isSettled = !step.isBrief || index === history.steps.length - 1;
-    await world.delay(isSettled ? SETTLE_MS : BRIEF_MS);
+    played.push(step);
+    const chosen = await apply(
+      scene,
+      step,
+      () => duringFaults.push(compareDuringFault(scene, cookie)),
+    );
+    isSettled = !step.isBrief || played.length === steps.length;
+    await world.delay(isSettled ? SETTLE_MS + clients.recordDelayMs : BRIEF_MS);
     if (!isSettled) continue;
+    await Promise.all(duringFaults);
     for (const one of cluster.servers) {
       trace(one.id, one.isUp ? roleOf(one, cluster.servers) : one.state);
     }
-    const steps = history.steps.slice(0, index + 1);
-    for await (const difference of compare(scene, chosen, cookie)) {
-      trace("DIFFERENCE", difference);
-      findings.push({ ...difference, history: { ...history, steps } });
-    }
+    for await (const difference of compare(scene, chosen, cookie)) report(difference);
   }
-  return findings;
 }
 
 /** `cookie` is from before the step. */
@@ -86,7 +94,7 @@ async function* compare(
   chosen: Server | undefined,
   cookie: string | undefined,
 ): AsyncGenerator<Difference> {
-  yield* compareWrites(scene, chosen);
+  yield* comparePrimaryCalls(scene, chosen);
   yield* compareReads(scene, "read");
   yield* compareReads(scene, "read with a cookie", cookie);
   yield* compareStatus(scene);
@@ -95,22 +103,28 @@ async function* compare(
 const TRAFFIC_INTERVAL_MS = 2_000;
 
 /** One writer and one reader, who each wait for their last call. */
-function startTraffic({ world, cluster, clients }: Scene): void {
+function startTraffic(scene: Scene): void {
+  const { world, cluster, clients } = scene;
   const { current } = world;
   world.every(1_000, 0, Infinity, () => cluster.heartbeat());
   for (const [turn, text] of [WRITE, READ].entries()) {
+    const request = checkingBars(scene, "warm", text === WRITE ? "write" : "read", statement(text));
     let isWaiting = false;
     world.every(TRAFFIC_INTERVAL_MS, turn * TRAFFIC_INTERVAL_MS / 2, Infinity, () => {
       if (isWaiting) return;
       isWaiting = true;
-      const call = world.within(current, () => clients.request("warm", statement(text)));
+      const call = world.within(current, () => clients.request("warm", request));
       void call.then(() => isWaiting = false);
     });
   }
 }
 
 /** Skips a step that is impossible, as after shrinking. Returns the server that a command has made the primary. */
-async function apply({ cluster, clients, trace }: Scene, step: Step): Promise<Server | undefined> {
+async function apply(
+  { world, cluster, clients, trace }: Scene,
+  step: Step,
+  onShortFault: () => void,
+): Promise<Server | undefined> {
   const server = cluster.find(step.server);
   const action = ACTIONS[step.action];
   const isPossible = server !== undefined && action.weight(server, cluster) > 0;
@@ -118,10 +132,13 @@ async function apply({ cluster, clients, trace }: Scene, step: Step): Promise<Se
   if (!isPossible) return undefined;
   if (action.run !== undefined) {
     action.run(server, cluster);
+    if (!server.isUp && (step.isBrief || action.end !== undefined)) onShortFault();
+    if (action.durationMs !== undefined) await world.delay(action.durationMs);
+    action.end?.(server);
     cluster.replicate();
     return undefined;
   }
-  const rival = cluster.primaryBeside(server) as Server;
+  const rival = cluster.rivalOf(server) as Server;
   const outcome = await clients.request("operator", failover(rival.id, server.id));
   trace("operator", outcome);
   if (outcome.result !== server.id) return undefined;

@@ -33,6 +33,19 @@ export function statement(text: string): Handler<Outcome> {
   return timed(async (db) => ({ result: (await db.session().query(text)).servedBy }));
 }
 
+/** A read with the default preference. */
+export function primaryRead(text: string): Handler<Outcome> {
+  return timed(async (db) => ({
+    result: (await db.session().query(text, [], { readPreference: "primary" })).servedBy,
+  }));
+}
+
+export function transaction(text: string): Handler<Outcome> {
+  return timed(async (db) => ({
+    result: (await db.session().transaction((tx) => tx.query(text))).servedBy,
+  }));
+}
+
 /** One statement for a browser, which keeps its bookmark in a cookie. */
 export function visit(text: string, cookie = ""): Handler<Outcome> {
   return timed(async (db) => {

@@ -53,6 +53,8 @@ export class Server {
   data: Data;
   run: Run;
   state: State = "up";
+  /** When it last went out of reach. */
+  lostAt = 0;
   /** `undefined` on a primary. */
   upstream: Server | undefined;
   isReplicationBroken = false;
@@ -124,6 +126,7 @@ export class Server {
   }
 
   enter(state: State): void {
+    if (this.isUp) this.lostAt = this.#now();
     this.state = state;
     this.onStateChange?.();
   }
