@@ -9,6 +9,8 @@ export const BAR_MS = 600_000;
 interface Failover {
   readonly old: Server;
   readonly promoted: Server;
+  /** An operator chose between two primaries. Only the store tells of that. */
+  readonly isCommanded: boolean;
   /** When the promoted server took its first write. */
   writtenAt: number | undefined;
 }
@@ -56,8 +58,8 @@ export class Cluster {
 
   /** Whether the server that was promoted in its place has taken writes, and can be reached. */
   isReplaced(server: Server): boolean {
-    return this.#failovers.some(({ old, promoted, writtenAt }) =>
-      old === server && writtenAt !== undefined && promoted.isUp
+    return this.#failovers.some(({ old, promoted, isCommanded, writtenAt }) =>
+      old === server && !isCommanded && writtenAt !== undefined && promoted.isUp
     );
   }
 
@@ -84,7 +86,7 @@ export class Cluster {
     server.hasWritten = true;
     this.lastWritten = server;
     // An old primary that was rightly written to is the primary again.
-    if (this.barredFor(server) === undefined) this.reinstate(server);
+    if (this.barredFor(server) === undefined) this.#reinstate(server);
     for (const one of this.#failovers) if (one.promoted === server) one.writtenAt ??= this.#now();
     this.replicate();
   }
@@ -102,13 +104,20 @@ export class Cluster {
   promote(promoted: Server): void {
     const old = this.lastWritten;
     if (!old.isUp && old.isPrimary && old.data.system === promoted.data.system) {
-      this.#failovers.push({ old, promoted, writtenAt: undefined });
+      this.#failovers.push({ old, promoted, isCommanded: false, writtenAt: undefined });
     }
     promoted.promote();
   }
 
+  /** An operator's command has given it the role. */
+  choose(promoted: Server, old: Server): void {
+    this.#reinstate(promoted);
+    if (old.data.system !== promoted.data.system) return;
+    this.#failovers.push({ old, promoted, isCommanded: true, writtenAt: undefined });
+  }
+
   /** It no longer counts as an old primary. */
-  reinstate(server: Server): void {
+  #reinstate(server: Server): void {
     this.#failovers = this.#failovers.filter(({ old }) => old !== server);
   }
 

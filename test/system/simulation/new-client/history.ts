@@ -81,7 +81,7 @@ function drawStep(
   ).reduce((first, one) => one.at < first.at ? one : first);
   ACTIONS[action].run?.(server, cluster);
   ACTIONS[action].end?.(server);
-  if (action === "choose") cluster.reinstate(server);
+  if (action === "choose") cluster.choose(server, cluster.rivalOf(server) as Server);
   const preferred = action === "choose" ? server : cluster.lastWritten;
   const primary = preferred.isUp && preferred.isPrimary
     ? preferred
