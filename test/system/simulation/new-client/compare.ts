@@ -83,10 +83,15 @@ const COLD_WAIT_MS = 100;
 /** A login, a bookmark's check and the read. */
 const MAX_READ_MS = 30;
 
-/** A replica's read does not wait for a distant store, so it cannot know which replicas the record bars. */
+/**
+ * A replica's read does not wait for a distant store. It goes to a server that is listed as a replica, which may be
+ * outdated, or the primary by now. No other primary is allowed.
+ */
 function isReplicaReadWithoutRecord({ world, cluster }: Scene, read: Outcome): boolean {
   const { storeRoundTripMs = 0 } = world;
-  return cluster.find(read.result)?.isPrimary === false && storeRoundTripMs >= COLD_WAIT_MS &&
+  const server = cluster.servers.slice(1).find(({ id }) => id === read.result);
+  const isAllowed = server?.isPrimary === false || server === cluster.lastWritten;
+  return isAllowed && storeRoundTripMs >= COLD_WAIT_MS &&
     read.elapsedMs <= storeRoundTripMs + MAX_READ_MS;
 }
 
