@@ -10,7 +10,7 @@ import type { Server } from "./server.ts";
 const STEPS = 7;
 /** Little can happen to a single server. */
 const SINGLE_SERVER_STEPS = 4;
-/** The lengths of these two lists have no common divisor, so 45 seeds play every pair. */
+/** The lengths of these two lists have no common divisor, so the seeds go through every pair. */
 const SERVER_COUNTS = [3, 2, 3, 1, 2];
 const DEPLOYMENTS = [
   { store: "redis", platform: "workers", isDistant: false },

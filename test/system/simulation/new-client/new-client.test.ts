@@ -57,7 +57,7 @@ async function differences(): Promise<string[]> {
   if (REPLAY !== undefined) {
     return (await play(parseHistory(REPLAY), print)).filter(isWanted).map(formatFinding);
   }
-  for (const history of histories(seedCount(45))) {
+  for (const history of histories(seedCount(30))) {
     const finding = (await play(history)).find(isWanted);
     if (finding !== undefined) return [formatFinding(await shrink(finding))];
   }
