@@ -16,7 +16,7 @@ export interface Scene {
   readonly cluster: Cluster;
   readonly clients: Clients;
   readonly trace: Trace;
-  report(difference: Difference): void;
+  readonly report: (difference: Difference) => void;
 }
 
 export async function ask<T>(
