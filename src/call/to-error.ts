@@ -248,18 +248,18 @@ export function noEndpointError(
     ...detailsOfLastError(lastError),
   };
   const wait = client.hooks.describeWait(client, operation);
-  const map = describeEndpoints(client, among) + wait;
+  const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {
     // The call has waited for an answer, and the failures were too few to open the circuit.
     if (among.some((one) => describeNow(client, one).phase === "closed")) {
       return new UnavailableError(
-        `No endpoint that may serve this ${operation.work} has answered in time: ${map}`,
+        `No endpoint that may serve this ${operation.work} has answered in time: ${map}${wait}`,
         facts,
       );
     }
     return new CircuitOpenError(
       `Every endpoint that may serve this ${operation.work} has an open circuit: ${map}` +
-        nextTrial(operation, nowhere.retryAfterMs),
+        nextTrial(operation, nowhere.retryAfterMs) + wait,
       { ...facts, retryAfterMs: nowhere.retryAfterMs },
     );
   }
@@ -270,10 +270,10 @@ export function noEndpointError(
     const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${lastErrorOf(unasked)?.message}`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
-    return new UnavailableError(among.length === 1 ? cause + wait : cause + others, facts);
+    return new UnavailableError((among.length === 1 ? cause : cause + others) + wait, facts);
   }
   return new NoEndpointError(
-    `There is no suitable endpoint: ${wanted} is needed; endpoints: ${map}${
+    `There is no suitable endpoint: ${wanted} is needed; endpoints: ${map}${wait}${
       adviceFor(client.topology.members, operation)
     }`,
     facts,

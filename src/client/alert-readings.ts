@@ -33,9 +33,13 @@ export const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
 ];
 
 export function readMetrics(client: ClientState, stats: Stats): AlertMetrics {
+  // A new client may know that only from the store, while its own check has no answer yet.
+  const isPrimaryDown = stats.endpoints.some(({ id, health }) =>
+    id === stats.primary && health === "down"
+  );
   return alertMetricsOf({
     ...stats,
-    secondPrimaries: secondPrimaries(client.topology).length,
+    secondPrimaries: isPrimaryDown ? 0 : secondPrimaries(client.topology).length,
     historyChanges: historyChangedMs(client) === undefined ? 0 : 1,
   });
 }

@@ -15,6 +15,8 @@ export interface StoreTerms {
   readonly random: number;
   /** Fires when the caller no longer waits for the answer. */
   readonly signal?: AbortSignal;
+  /** @internal Gets what a sync has read before it writes. The caller uses that if the write fails or is late. */
+  readonly onRead?: ((snapshot: Snapshot) => void) | undefined;
 }
 
 /** A request to make the half-open trial of an endpoint whose circuit is open for everyone. */

@@ -76,6 +76,8 @@ export function claimIfDue(
   const { claims, claimed } = client.alerting;
   const at = client.runtime.clock.now();
   for (const recipient of recipients) {
+    // This claim would be dropped, and not made again for a minute.
+    if (recipient === STATISTICS && client.sharedState?.isStoreLost) continue;
     const own = lastClaim(client, change, recipient);
     if (!isDue(claimForAllSinks(client, change, recipient) ?? own)) continue;
     const key = keyOf(client, change, recipient);

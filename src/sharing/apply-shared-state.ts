@@ -9,6 +9,7 @@ import { applyLag, forgetIfOld } from "./shared-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
+import { isBarred } from "../model/role-event.ts";
 import { adopt, validMs } from "./rules/adopt.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { isOver } from "../health/rules/slow-start.ts";
@@ -107,7 +108,12 @@ function applyCircuit(
     random: client.runtime.random(),
   });
   endpoint.shared.adopted = adoption.adopted;
-  const { event, ramp } = adoption;
+  const { ramp } = adoption;
+  // A barred server gets no call that could be its trial.
+  const skipsTrial = isBarred(endpoint.member.role) && entry.phase === "closed" && !entry.held &&
+    (adoption.event?.type === "alive" || circuit.phase === "halfOpen") &&
+    endpoint.health.state === "alive";
+  const event = skipsTrial ? { type: "recovered" as const } : adoption.event;
   if (event?.type === "told") {
     // The process that probes for all goes by its own probes.
     if (isProber(client) && entry.held) return;

@@ -24,7 +24,7 @@ export function missingRecord(
 ): MissingFacts | undefined {
   const { scope, work, pinnedConnection, now } = operation;
   if (!awaitsRecord(scope.client, now) || pinnedConnection?.lease) return undefined;
-  if (endpoint.member.role !== "primary" && work !== "write") return undefined;
+  if (!runsAsPrimary(endpoint) && work !== "write") return undefined;
   const rivals = possiblePrimaries(endpoint, operation);
   if (rivals.length === 0) return undefined;
   void scope.poolOf(endpoint).growTowards(1, "first need");
@@ -43,6 +43,12 @@ export function missingRecord(
     },
   };
   return missing;
+}
+
+/** A server that is listed as a replica may have shown at the login that it is a primary. */
+function runsAsPrimary({ member, lastToldRole }: HealthEndpoint): boolean {
+  return member.role === "primary" ||
+    (lastToldRole === "primary" && member.endpoint.access !== "readOnly");
 }
 
 /** The other servers that have not lately reported that they are replicas. One that is down may be the true primary. */

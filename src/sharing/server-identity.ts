@@ -6,7 +6,7 @@
  */
 
 import type { ServerName, Snapshot } from "../model/shared-state.ts";
-import type { LeasingStore, Store } from "../ports/store.ts";
+import type { LeasingStore, Store, StoreTerms } from "../ports/store.ts";
 import { readSnapshot } from "./rules/codec.ts";
 import { databasesOf, serverNames } from "./rules/identity/server-name.ts";
 import { withOwnIds } from "./rules/identity/translate-snapshot.ts";
@@ -40,7 +40,8 @@ export function withServerNames(
   return {
     name: store.name,
     consistency: store.consistency,
-    sync: (report, terms) => exchange(report, (named) => store.sync(named, terms)),
+    sync: (report, terms) =>
+      exchange(report, (named) => store.sync(named, withTranslatedRead(client, terms))),
     ...(isStrong(store) && {
       command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
     }),
@@ -49,6 +50,14 @@ export function withServerNames(
       unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
     }),
   };
+}
+
+function withTranslatedRead(
+  client: SharingClient,
+  terms: StoreTerms | undefined,
+): StoreTerms | undefined {
+  if (!terms?.onRead || namesOf(client) === undefined) return terms;
+  return { ...terms, onRead: (snapshot) => terms.onRead?.(translated(client, snapshot)) };
 }
 
 function translated(client: SharingClient, answer: Snapshot): Snapshot {

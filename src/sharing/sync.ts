@@ -22,7 +22,7 @@ import { forgetOldLag } from "./shared-lag.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
-import { hasRecordedAnswer, noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
+import { hasRecordedAnswer, isFresh, noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
@@ -43,9 +43,16 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   sharedState.counts.syncs++;
   noteInterval(sharedState, startedAt);
   const report = buildReport(client, sharedState, startedAt);
+  let read: Snapshot | undefined;
+  const onRead = isFresh(sharedState, startedAt) ? undefined : (snapshot: Snapshot): void => {
+    read = snapshot;
+  };
   try {
     const isFirst = !sharedState.cached;
-    const snapshot = await ask(client, (terms) => sharedState.store.sync(report, terms));
+    const snapshot = await ask(
+      client,
+      (terms) => sharedState.store.sync(report, { ...terms, onRead }),
+    );
     succeed(client, sharedState, startedAt);
     // The store has received the results of these trials.
     for (const { id, trial } of report.endpoints) {
@@ -72,6 +79,8 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     if (sharedState.hasNews) sharedState.dueAt = newsDueAt(client, sharedState);
   } catch (error) {
     fail(client, sharedState, error);
+    // A distant store may have time for a read, but not for the write after it.
+    if (read && !sharedState.isStoreLost) receiveSnapshot(client, sharedState, read);
   } finally {
     if (sharedState.syncingSince === startedAt) sharedState.syncingSince = undefined;
     client.checkFaults?.();

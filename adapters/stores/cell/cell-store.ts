@@ -111,6 +111,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
     { event, answer }: StoreOperation<T>,
     context: StepContext,
     signal: AbortSignal | undefined,
+    onRead: ((answer: T) => void) | undefined,
   ): Promise<T> {
     let present = cachedValue();
     let isFresh = false;
@@ -137,6 +138,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
         continue;
       }
       throwIfAborted(cell.name, signal);
+      if (isFresh) onRead?.(answer(cluster, cluster, { now, rules: paced(context.rules, tripMs) }));
       const from = present;
       const text = encodeCluster(after);
       const { swapped, reading } = await timeRoundTrip(async () => {
@@ -168,17 +170,19 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
   (
     input: I,
     { rules = CLUSTER_DEFAULTS, random = randomRatio(), signal }: Partial<StoreTerms> = {},
+    onRead?: (answer: T) => void,
   ): Promise<T> => {
     const syncsPerSecond = Math.min(rules.syncsPerSecond, MAX_SYNCS_PER_SECOND);
     const context: StepContext = { random, rules: { ...rules, syncsPerSecond } };
-    const work = async (): Promise<T> => applyOperation(operationFor(input), context, signal);
+    const work = async (): Promise<T> =>
+      applyOperation(operationFor(input), context, signal, onRead);
     return unlessAborted(work(), cell.name, signal);
   };
 
   return {
     name: cell.name,
     consistency: "strong",
-    sync: method(syncOperation),
+    sync: (report, terms) => method(syncOperation)(report, terms, terms?.onRead),
     claim: method(claimOperation),
     command: method(commandOperation),
   };

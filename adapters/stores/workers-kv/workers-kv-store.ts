@@ -131,15 +131,19 @@ export function workersKv(
     isUnwritten = false;
     writtenAt = now;
     // What was read is of use even if the write fails, and each report repeats the isolate's observations.
+    terms?.onRead?.(snapshot);
     return await write("state", encodeCluster(after)).then(
       () => snapshot,
       ({ message }: StoreError) => {
         // The alert is not sent, so no later write may say that it was.
         if (isClaim) local = undefined;
+        const isContended = message.includes(RATE_LIMIT);
+        // The local state has the change, so for a minute no report would cause another write.
+        isUnwritten ||= isContended && !isClaim;
         return {
           ...snapshot,
           refusal: message,
-          ...(message.includes(RATE_LIMIT) && { isContended: true }),
+          ...(isContended && { isContended, nextSyncMs: MIN_SYNC_MS }),
         };
       },
     );

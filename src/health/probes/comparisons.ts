@@ -81,6 +81,8 @@ async function settleDoubt(
   await primaryProbes;
   const since = endpoint.member.presumption?.since ?? -Infinity;
   if (scope.over || client.runtime.clock.now() - since >= REJOIN_EXPECTED_MS) return;
+  // Without the primary's position the doubt may stay, however often the replica is asked.
+  if (client.topology.vacantSince !== undefined) return;
   await wait(scope, undefined, IN_TRANSIT_MS);
   if (!scope.over && isInDoubt(client.topology, endpoint.member)) await probe(scope, endpoint);
 }

@@ -1,6 +1,7 @@
 /** A replaced primary runs again: a reboot of the true one, and a store that answers late, must not give it calls. */
 
 import { describe, expect, test } from "vitest";
+import { cellStore } from "../../../adapters/stores/cell/mod.ts";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
 import { decodeCluster, encodeCluster } from "../../../src/sharing/rules/codec.ts";
 import { INSERT, writesOn } from "../topology/platform.ts";
@@ -243,4 +244,30 @@ test("with a store nearby, a read of the primary asks no other server", async ()
   store.mood = { slowMs: 80 };
   await p.clock.runUntil(create({ probe: { intervalMs: 0 } }).query(READ));
   expect(b.node.connects).toBe(0);
+});
+
+test("a client with other ids uses the record that it has read, although its write is late", async () => {
+  const { p, a, b, create, traffic, store, failOverAndReturn } = fleet();
+  for (const [i, { node }] of [a, b].entries()) {
+    Object.assign(node, { serverAddress: { hosts: [`host-${i}:5432`], database: "shop" } });
+  }
+  const warm = create();
+  await traffic(3, warm);
+  await failOverAndReturn(warm);
+  b.stop();
+  p.clock.after(3_000, () => b.resume());
+  const value = { text: encodeCluster(store.cluster), mark: "1", now: p.clock.now() };
+  const db = create({
+    endpoints: [{ id: "b", role: "primary", connector: a.node }, {
+      id: "a",
+      role: "replica",
+      connector: b.node,
+    }],
+    store: cellStore({
+      name: "distant",
+      read: async () => value,
+      swap: () => new Promise(() => {}),
+    }),
+  });
+  expect((await p.write(db)).by).toBe("a");
 });

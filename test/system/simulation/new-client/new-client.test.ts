@@ -35,6 +35,8 @@ const EXAMPLES = {
     "1 object@400 workers 2: partition db1, promote db2, resume db1, reboot db2",
   "the store is distant, and the replaced primary is listed as a replica":
     "1 object@300 workers 2: crash db1 briefly, promote db2 briefly, rewind db1, crash db2 briefly, promote db1, resume db2",
+  "Redis is too distant for a read and a write within the timeout":
+    "41 redis@450 processes 2: reject db1, promote db2 briefly, resume db1, crash db2",
   "KV refuses the first write of a failover": "57 kv workers 3: crash db1, promote db2",
 };
 
