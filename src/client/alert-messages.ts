@@ -63,7 +63,7 @@ function subjectsOf(client: ClientState, stats: Stats, rule: AlertRule): readonl
       return secondPrimaries(client.topology)
         .map(({ endpoint }) => `${endpoint.id}, beside ${primary ?? "the primary"}`);
     case "historyChanges":
-      return primary === undefined ? [] : [`the primary is ${primary}`];
+      return primary === undefined ? [] : [`the primary is now ${primary}`];
     case "totalEndpoints":
     case "totalConnections":
     case "waitingCallers":

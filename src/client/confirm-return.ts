@@ -7,11 +7,12 @@
 
 import { requestProbe, runDueProbes } from "../health/probes/monitor.ts";
 import { requestVitals } from "../health/probes/requests.ts";
+import { refusedLogin } from "../health/unavailable-reason.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 
 /** Whether the store's record of a return is ahead of this client, and no check since has refuted it. */
 export function isReturnUnconfirmed(client: ClientState, endpoint: EndpointState): boolean {
-  const { health, circuit, member, connector, shared, roleCheck, lastError } = endpoint;
+  const { health, circuit, member, connector, shared, roleCheck } = endpoint;
   if (health.state === "alive" && circuit.phase !== "halfOpen") return false;
   if (member.draining || connector.scalesToZero === true) return false;
   const cached = client.sharedState?.cached;
@@ -19,7 +20,7 @@ export function isReturnUnconfirmed(client: ClientState, endpoint: EndpointState
   if (!cached || last?.change !== "back") return false;
   // A check that failed before this time may have begun during the outage.
   const refutableAt = cached.takenAt - last.agoMs + client.settings.pool.connectTimeoutMs;
-  return (health.failures === 0 && !lastError) || roleCheck.checkedAt < refutableAt;
+  return (health.failures === 0 && !refusedLogin(endpoint)) || roleCheck.checkedAt < refutableAt;
 }
 
 /** Checks the server until it is in use again, or fails a check. */

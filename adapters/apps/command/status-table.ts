@@ -139,6 +139,9 @@ function summaryOf(stats: StatsResponse, terminal: Terminal): string {
 function rowOf(endpoint: EndpointStats): readonly TableCell[] {
   const { label, colour } = stateOf(endpoint);
   const number = (text: string): TableCell => ({ text, alignRight: true });
+  const reasons = endpoint.role === "foreign"
+    ? ["its URL leads to another cluster or database", ...endpoint.because]
+    : endpoint.because;
   return [
     { text: endpoint.id, colour: "bold" },
     { text: endpoint.role },
@@ -148,9 +151,7 @@ function rowOf(endpoint: EndpointStats): readonly TableCell[] {
     number(endpoint.p95Ms > 0 ? milliseconds(endpoint.p95Ms) : "-"),
     number(lagOf(endpoint)),
     number(`${endpoint.pool.inUse}/${endpoint.pool.limit ?? "∞"}`),
-    ...(endpoint.because.length === 0
-      ? []
-      : [{ text: endpoint.because.join("; "), colour: "dim" } as const]),
+    ...(reasons.length === 0 ? [] : [{ text: reasons.join("; "), colour: "dim" } as const]),
   ];
 }
 

@@ -6,6 +6,7 @@
  */
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
+import { isBar, isForPrimary } from "../../model/decision.ts";
 import type { EndpointReport } from "../../model/shared-state.ts";
 import type { ClusterEvent } from "./event.ts";
 import { findDown } from "./evidence.ts";
@@ -123,7 +124,7 @@ function failsAgain(
 
 /** The first primary that the store hears of is no change. */
 function promotionOf(
-  { id, role }: SharedEndpoint,
+  { id, role, decision }: SharedEndpoint,
   was: SharedEndpoint,
   cluster: Cluster,
   { before }: Step,
@@ -132,13 +133,22 @@ function promotionOf(
   const isAssigned = assignment?.to === id && assignment.number !== before.assignment?.number;
   const isPromoted = role?.role === "primary" && was.role?.role !== "primary" &&
     before.endpoints.some((one) => one === was ? one.role : one.role?.role === "primary");
-  if (!isAssigned && !isPromoted) return undefined;
+  // A barred server has kept its stored role.
+  const isReinstated = isBar(was.decision) && isForPrimary(decision);
+  if (!isAssigned && !isPromoted && !isReinstated) return undefined;
   // A failover is commanded, and then reported.
   const last = changes.find(({ change, key }) =>
     change === "primary" && endpoints.some((one) => digest(one.id) === key)
   );
   if (last?.key === digest(id)) return undefined;
-  return ["primary", isAssigned ? "by a failover" : "it was promoted"];
+  if (isAssigned || (isReinstated && decision.reason === "commanded")) {
+    return ["primary", "by a failover"];
+  }
+  return ["primary", isPromoted ? "it was promoted" : whyReinstated(decision)];
+}
+
+function whyReinstated(decision: SharedEndpoint["decision"]): string {
+  return decision?.reason === "alone" ? "no other primary answered" : "it took the role back";
 }
 
 /** A full record drops its oldest change that has ended. One that has not would only be recorded again. */

@@ -45,7 +45,7 @@ export function whyNoStandIn(topology: Topology, member: Member): string | undef
   const how = command === undefined
     ? `remove the host of "${from}" from the URL`
     : `run \`${command}\` or call db.failover("${declaredId(from)}", "${declaredId(to)}")`;
-  return `"${from}" has replaced it. Start "${from}", or, to use "${to}" at once without the writes since then, ${how}`;
+  return `"${from}" has replaced it, so by default it takes over only after ten minutes. Start "${from}", or, to use "${to}" at once without the writes since then, ${how}`;
 }
 
 /** What the server's last report says about its writes. */

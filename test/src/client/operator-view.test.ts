@@ -127,6 +127,23 @@ describe.each([{ background: true }, { background: false }, { persistentIO: fals
       expect(shown).toMatchObject({ change: "back", health: "alive", circuit: "closed" });
     });
 
+    test("is shown at once for an old primary, which stays barred", async () => {
+      const stage = await outage("a");
+      stage.a.generation = 1;
+      Object.assign(stage.b, { role: "primary", generation: 2 });
+      for (let i = 0; i < 30; i++) await stage.shown();
+      stage.a.revive();
+      for (let i = 0; i < 12; i++) {
+        await stage.clock.runUntil(stage.isolate().checkHealth("statistics", () => {}));
+        await stage.clock.advance(2_000);
+      }
+      expect(await stage.shown()).toMatchObject({
+        change: "back",
+        health: "alive",
+        role: "outdated",
+      });
+    });
+
     test("is not believed by a client that does not reach the server", async () => {
       const { store, shown } = await outage("a");
       for (let i = 0; i < 20; i++) {

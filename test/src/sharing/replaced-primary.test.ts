@@ -167,6 +167,21 @@ describe("when the true primary returns to a stand-in", () => {
     },
   );
 
+  test("the store has recorded both changes, and the event has advised to start it", async () => {
+    const { p, b, warm, store } = await withStandIn();
+    expect(p.of("history").at(-1)?.because).toContain('start "b"');
+    b.resume();
+    await p.clock.advance(6_000);
+    await p.write(warm);
+    await p.clock.advance(1_000);
+    const changes = store.cluster.changes?.filter(({ change }) => change === "primary");
+    expect(changes?.map(({ because }) => because)).toEqual([
+      "it took the role back",
+      "no other primary answered",
+      "it was promoted",
+    ]);
+  });
+
   test("maintenance does not count as a write", async () => {
     const { p, a, b, warm, writeOnce } = await withStandIn();
     a.housekeep();

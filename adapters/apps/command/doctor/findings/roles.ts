@@ -32,7 +32,7 @@ export const ROLES = {
     says:
       "<stale> and <server> are both primaries, and nothing shows which is the right one (split brain).",
     advice:
-      "New clients refuse writes, unless an operator has chosen one. Compare their data, and stop the wrong server.",
+      "New clients refuse writes, unless an operator or their store has chosen one, which holdfast status shows. Compare their data, and stop the wrong server.",
   },
   "other-database": {
     level: "problem",
@@ -43,7 +43,7 @@ export const ROLES = {
     level: "problem",
     says: "<server> leads to the database <name>, and <other> to <otherName>.",
     advice:
-      "Correct the name at the end of the URL: holdfast reads from both as if they held the same rows. Each database needs its own client.",
+      "Correct the name at the end of the URL: once holdfast has compared them, it uses only one. Each database needs its own client.",
   },
   "read-only": {
     level: "problem",
