@@ -57,7 +57,19 @@ export class SnapshotCopier {
 /** What a new isolate's routing depends on. A trial that fails changes none of it. */
 function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string {
   const states = endpoints.map((
-    { id, circuit, heldSince, suspicion, role, removed, outdatedAt, decision, lag },
+    {
+      id,
+      circuit,
+      heldSince,
+      suspicion,
+      role,
+      removed,
+      outdatedAt,
+      decision,
+      lag,
+      answeredAt,
+      aloneSince,
+    },
   ) => [
     id,
     circuit.phase,
@@ -70,6 +82,8 @@ function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string
     removed,
     outdatedAt === undefined,
     decision?.number,
+    answeredAt === undefined,
+    aloneSince,
   ]);
   return JSON.stringify([states, assignment, otherAssignments]);
 }

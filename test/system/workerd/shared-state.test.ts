@@ -159,6 +159,11 @@ describe.skipIf(missing)(`isolates with shared state ${missing ?? ""}`, () => {
   test("unknown fields in stored state are tolerated, and a newer format is not overwritten", async () => {
     shared = await startShared(unwatched(), 2);
     await shared.query(0);
+    await until(
+      async () =>
+        (await shared.snapshot()).endpoints.some((one) => one.answeredAgoMs !== undefined),
+      { what: "the report of the first answer" },
+    );
     const { origin, version } = await shared.snapshot();
     const endpoints = [{
       id: "replica1",

@@ -8,6 +8,7 @@
 
 import type { Random } from "../../../../src/ports/runtime.ts";
 import type { PrimaryPolicy } from "../../../../src/topology/rules/primary-contest.ts";
+import { STAND_IN_MS } from "../../../../src/topology/rules/stand-in.ts";
 import { seeded } from "../../../support/virtual.ts";
 import type { Ended } from "../failover/play.ts";
 import { Breach } from "../failover/watch.ts";
@@ -110,7 +111,7 @@ class Run {
     this.#pass(between(this.#random, 0, 30_000));
     cluster.start(old);
     this.#lead(old, "is the old primary, and the only one");
-    this.#expectWrites(cluster.servers.length === 2 ? 11_000 : 41_000);
+    this.#expectWrites(STAND_IN_MS + 1_000);
   }
 
   /** The replicas stay as they are, or are upgraded before the primary starts. */
