@@ -52,6 +52,7 @@ export async function changePrimary(
       await client.refreshSharedState?.(scope, true);
     }
     const primary = primaryOf(client.topology)?.endpoint.id;
+    // A repeated command from a new client names the declared primary, and goes on working.
     const isOther = [assumed, primary].every((id) => id !== undefined && declaredId(id) !== from);
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);

@@ -159,7 +159,7 @@ export function isLoading(client: SharingClient, sharedState: SharedState, now: 
     isStoreWell(sharedState);
 }
 
-/** Whether the store's record of the primary is worth more than the cold wait (`await-record.ts`). */
+/** Whether a call for the primary may wait for the store beyond `coldWaitMs` (`await-record.ts`). */
 export function awaitsRecord(client: SharingClient, now: number): boolean {
   const { sharedState, settings, endpoints } = client;
   return sharedState?.syncingSince !== undefined && endpoints.size > 1 &&

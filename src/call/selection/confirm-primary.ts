@@ -80,7 +80,7 @@ function refusalOf(operation: Operation): Error | undefined {
 function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): boolean {
   const { client: { endpoints, topology }, pending: { confirmation } } = scope;
   const rivals = rivalsOf(primary, endpoints.values());
-  const isOpen = isInDoubt(primary, rivals, now) || awaitsRecord(scope) ||
+  const isOpen = isInDoubt(primary, rivals, now) || awaitsDecision(scope) ||
     awaitedReports(topology, primary, rivals).length > 0;
   const at = isOpen ? -Infinity : confirmedAt(primary, rivals);
   confirmation.topology = topology;
@@ -98,7 +98,7 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
 }
 
 /** Beside a second primary, the store's decision is worth more than the cold wait: its request has `sharing.timeoutMs`. */
-function awaitsRecord({ client }: CallScope): boolean {
+function awaitsDecision({ client }: CallScope): boolean {
   return client.sharedMonitoring?.isLoading() === true &&
     runningPrimaries(client.topology).length > 1;
 }
@@ -233,7 +233,7 @@ function askWhatIsOpen(
     const endpoint = endpoints.get(id);
     if (endpoint && isAsking(endpoint)) isOpen = true;
   }
-  if (!isInDoubt(primary, rivals, now)) return isOpen || awaitsRecord(scope);
+  if (!isInDoubt(primary, rivals, now)) return isOpen || awaitsDecision(scope);
   for (const rival of rivals.filter(isUnheard)) {
     if (now - (asked.get(rival)?.askedAt ?? -Infinity) < MIN_INTERVAL_MS) continue;
     asked.delete(rival);
