@@ -19,6 +19,8 @@ export interface RunningAttempt {
   readonly endpoint: HealthEndpoint;
   readonly operation: Operation;
   readonly pool: Pool;
+  /** When it began, or asked the pool for a connection. */
+  readonly waitsSince: number;
   /** `undefined`: it waits for a connection. */
   readonly lease: Lease | undefined;
   /** The state of the query that precedes a write, if there is one (`deferred-login.ts`). */

@@ -232,6 +232,11 @@ export function noteChosen(
   operation.circuitRound = endpoint.circuit.round;
 }
 
+/** A read would go to the endpoint, but for what only a health check can refute. That check may wake it, as the read would. */
+export function noteWanted(endpoint: HealthEndpoint, now: number): void {
+  endpoint.wantedAt = now;
+}
+
 /** Whether the endpoint's circuit was opened, or isolated, after the present attempt began. */
 export function hasOpenedSince({ circuit }: HealthEndpoint, operation: HealthOperation): boolean {
   return circuit.phase !== "closed" && circuit.round !== operation.circuitRound;

@@ -11,7 +11,9 @@ import { emitWarnings } from "./health-state.ts";
 import { isMonitored, lastCalledAt } from "./probes/is-monitored.ts";
 import {
   committedAt,
+  hasStopped,
   isBehind,
+  lagByLastFigure,
   type LagReading,
   needsNoComparison,
   positionOf,
@@ -21,6 +23,7 @@ import {
   STOPPED_AFTER_MS,
   TRANSIT_MS,
 } from "./rules/replication-lag.ts";
+import { checksFollowCalls, hasOutdatedLag, mayAskForPosition } from "./scale-to-zero.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { detailsOfLastError } from "./unavailable-reason.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
@@ -41,9 +44,8 @@ export function settleLag(
   if (!reading) return true;
   const lagMs = judge(client, endpoint, reading, asked);
   if (lagMs === "open") {
-    if (reading.lagMs !== 0 || load.lagMs || endpoint.replication?.lacks || isLagNeeded(client)) {
-      return false;
-    }
+    const seemsCurrent = reading.lagMs === 0 && !load.lagMs && !endpoint.replication?.lacks;
+    if (!seemsCurrent || isLagNeeded(client) || primaryScalesToZero(client, endpoint)) return false;
     // The primary's next check shows a stall. The figure keeps its age, so that no read relies on it.
     endpoint.lagReading = undefined;
     load.lagMs ??= 0;
@@ -68,18 +70,33 @@ export function settleLag(
   return true;
 }
 
+/** Drops the figure of a replica whose checks have ended with its calls. */
+export function forgetOutdatedLag(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  now: number,
+): void {
+  if (!hasOutdatedLag(client, endpoint, now)) return;
+  endpoint.member.load.lagMs = undefined;
+  rescore(endpoint, now);
+  emitWarnings(client, endpoint);
+}
+
 function recordFigure(
   client: HealthClient,
-  { member: { load }, applyDelayMs }: HealthEndpoint,
+  endpoint: HealthEndpoint,
   { at, report: { replayedPosition: position } }: LagReading,
   lagMs: number | undefined,
 ): void {
+  const { member: { load }, applyDelayMs } = endpoint;
   if (lagMs === undefined) {
     load.lagMs = undefined;
     return;
   }
   const figure = lagMs > 0 && position !== undefined ? { lagMs, at, position } : { lagMs, at };
   recordLag(load, figure, isPrimaryDown(client) ? Infinity : applyDelayMs);
+  // An idle client makes no check that would renew the finding. The next read that avoids the replica leads to one.
+  if (hasStopped(load) && checksFollowCalls(client, endpoint)) load.stoppedUntil = Infinity;
 }
 
 /** By the store's record. A replica then has nothing to replay, and has not stopped. */
@@ -159,7 +176,10 @@ function compareWithSources(
     return positionOf(primary) === positionOf(reading) ? 0 : lagMs;
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
-  return stoppedAt - known.currentAt < LAST_CHECK_MS ? 0 : lagMs;
+  if (stoppedAt - known.currentAt < LAST_CHECK_MS) return 0;
+  return primaryScalesToZero(client, endpoint)
+    ? lagByLastFigure(endpoint.member.load.replay?.last, reading)
+    : lagMs;
 }
 
 /** The last reports of the other servers of the replica's database. */
@@ -178,13 +198,27 @@ function sourcesOf(
   );
 }
 
-/** Those that may be the primary. One that is in trouble or asleep is left alone. */
-export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
+/** Those that may be the primary, and tell their position. */
+function possiblePrimaries(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
   const others = [...client.endpoints.values()].filter((one) => one !== replica);
   const role = others.some(({ member }) => member.role === "primary") ? "primary" : "unknown";
-  return others.filter(({ member, lastError, circuit, connector }) =>
-    member.role === role && !lastError && circuit.phase === "closed" &&
-    connector.scalesToZero !== true && !(member.said && member.said.report.position === undefined)
+  return others.filter(({ member }) =>
+    member.role === role && !(member.said && member.said.report.position === undefined)
+  );
+}
+
+/** One that is in trouble or may be asleep is left alone. */
+export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
+  return possiblePrimaries(client, replica).filter((one) =>
+    !one.lastError && one.circuit.phase === "closed" &&
+    (one.connector.scalesToZero !== true || mayAskForPosition(client, one))
+  );
+}
+
+/** Whether the primary scales to zero. No later check of it would correct the replica's own figure. */
+function primaryScalesToZero(client: HealthClient, replica: HealthEndpoint): boolean {
+  return possiblePrimaries(client, replica).some(({ connector }) =>
+    connector.scalesToZero === true
   );
 }
 

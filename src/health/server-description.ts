@@ -11,6 +11,7 @@ import type { CircuitPhase } from "../model/event.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { checksSuspects, isMonitored } from "./probes/is-monitored.ts";
 import { isStillStopped } from "./rules/replication-lag.ts";
+import { AWAKE_MS } from "./scale-to-zero.ts";
 
 /** A call takes a server of the lowest rank (`routing/ranking.ts`). Only a call can rank a server as `tried`. */
 export const RANK = {
@@ -47,9 +48,6 @@ const RANK_OF = {
   "recovering": "usable",
   "slow start": "usable",
 } as const;
-
-/** A database that scales to zero is still awake this long after an answer: Neon's shortest setting. */
-const AWAKE_MS = 60_000;
 
 /** What a client knows of one server at one instant. */
 export interface ServerDescription {
@@ -96,7 +94,8 @@ export function describeServer(
   if (health.state === "suspect" && isMonitored(client, endpoint, now)) reasons.push("recovering");
   if (endpoint.ramp) reasons.push("slow start");
 
-  const sleep = now - answeredAt > AWAKE_MS ? "mayBeAsleep" : "awake";
+  const idleMs = now - Math.max(answeredAt, endpoint.shared.calledAt);
+  const sleep = idleMs > AWAKE_MS ? "mayBeAsleep" : "awake";
   return {
     role,
     rank: reasons[0] === undefined ? RANK.usable : RANK[RANK_OF[reasons[0]]],

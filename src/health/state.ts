@@ -121,6 +121,8 @@ export interface Monitor {
 export interface SharedMonitoring {
   /** Whether another process probes this endpoint for all. */
   isMonitoredElsewhere(endpoint: HealthEndpoint): boolean;
+  /** Whether this process is the one that probes for all. */
+  checksForAll(): boolean;
   /** How long the first probe waits for the other processes' results. */
   waitMs(): number;
   /** Whether this process lacks the shared state, and a request for it is under way. */
@@ -281,6 +283,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
 export interface ProbeTimes {
   /** When it last answered a probe. */
   probedAt: number;
+  /** Of a database that scales to zero: the last call that the store has recorded, of any process. */
+  calledAt: number;
   /** When a probe of it was found to take long. */
   slowProbeAt: number;
   /** Whether other processes report something else than this one found: a new probe is needed. */

@@ -115,6 +115,8 @@ export interface EndpointReport {
   readonly outdatedAgoMs?: number;
   /** @internal */
   readonly follows?: FollowedTimeline;
+  /** @internal Of a database that scales to zero: the time since its last call. Health checks do not count. */
+  readonly calledAgoMs?: number;
   /** @internal A part of the report's `proposal`. */
   readonly decision?: SentDecision;
   /** @internal For how long it has been the only running primary, without having been followed. */
@@ -188,6 +190,8 @@ export interface EndpointSnapshot {
   readonly decision?: SentDecision & { readonly number: number };
   /** @internal The time since a process last had an answer. */
   readonly answeredAgoMs?: number;
+  /** @internal As in a report, of any process. */
+  readonly calledAgoMs?: number;
   /** @internal As in a report. */
   readonly aloneForMs?: number;
   /** @internal */

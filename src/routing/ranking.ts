@@ -12,6 +12,7 @@ import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { Tier } from "./rules/route.ts";
 import type { Member } from "../model/topology.ts";
 import { afterSlowStart } from "../health/slow-start.ts";
+import { noteWanted } from "../health/record-attempt.ts";
 import { isMonitored } from "../health/probes/is-monitored.ts";
 
 /** The rank of a server for one call. */
@@ -53,6 +54,9 @@ export function pickBest(
       if (server.phase !== "closed" && servesAsTrial(client, endpoint, operation)) return endpoint;
       const isInDoubt = server.rank >= RANK.suspect || server.reasons.includes("recovering");
       const place = 2 * (rank * tiers.length + index) + Number(isInDoubt);
+      // No earlier tier has a usable server.
+      const isWanted = server.rank === RANK.ejected && bestPlace >= 2 * index;
+      if (isWanted && server.reasons.includes("not replicating")) noteWanted(endpoint, now);
       if (place < bestPlace) best = [member];
       else if (place === bestPlace) best.push(member);
       bestPlace = Math.min(place, bestPlace);

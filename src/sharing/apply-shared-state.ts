@@ -41,6 +41,7 @@ export function applySnapshot(
       endpoint.shared.changes = entry.changes ?? [];
       const open = openChange(endpoint.shared.changes);
       endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
+      endpoint.shared.calledAt = entry.calledAt ?? -Infinity;
       applyRemoval(client, endpoint, entry);
       applyLag(client, endpoint, entry);
       forgetIfOld(client, sharedState, endpoint);

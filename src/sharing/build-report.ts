@@ -13,6 +13,7 @@
 
 import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
+import { callReportOf } from "./shared-calls.ts";
 import { lagReportOf } from "./shared-lag.ts";
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -90,6 +91,7 @@ function endpointReportOf(
       (!member.isOtherDatabase || isManaged(client, endpoint)) &&
       { outdatedAgoMs: now - Math.max(member.said.at, decidedAt) }),
     ...confirmedRoleOf(client, endpoint, now),
+    ...callReportOf(client, sharedState, endpoint, now),
     ...(lag && { lag }),
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),

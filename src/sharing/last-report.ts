@@ -10,7 +10,7 @@ import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isStoreWell, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
-import { unconfirmedStops } from "./shared-lag.ts";
+import { isUnconfirmedStop } from "./shared-lag.ts";
 import { sync } from "./sync.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
@@ -48,7 +48,9 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
   const isBusy = (): boolean =>
     client.running > 0 || isSyncing(client, sharedState, clock.now()) ||
     judged().some((one) => !isOverdue(client, one)) ||
-    unconfirmedStops(client, sharedState).some((one) => isBeingMeasured(client, one));
+    [...client.endpoints.values()].some((one) =>
+      isUnconfirmedStop(sharedState, one) && isBeingMeasured(client, one)
+    );
   const finish = async (): Promise<void> => {
     while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
     for (const endpoint of judged()) {

@@ -102,20 +102,21 @@ export function forgetIfOld(
   } else if (now - shared.lagAt > findingsValidMs(client, sharedState)) load.lagMs = undefined;
 }
 
-/** The stopped replicas that no process has measured for too long. They get no reads, so nothing else shows their return. */
-export function unconfirmedStops(
-  client: SharingClient,
+/** Whether it is a stopped replica that no process has measured for too long. It gets no reads, so nothing else shows its return. */
+export function isUnconfirmedStop(
   { cached }: SharedState,
-): SharingEndpoint[] {
-  const due: SharingEndpoint[] = [];
-  if (cached?.probes !== false) return due;
-  for (const endpoint of client.endpoints.values()) {
-    const { member: { load }, circuit, suspicion } = endpoint;
-    if (!load.lagMs || !load.replay) continue;
-    const answers = circuit.phase === "closed" && !suspicion;
-    if (answers && cached.takenAt >= recheckAt(load.replay.last)) due.push(endpoint);
-  }
-  return due;
+  { member: { load }, circuit, suspicion }: SharingEndpoint,
+): boolean {
+  if (cached?.probes !== false || !load.lagMs || !load.replay) return false;
+  return circuit.phase === "closed" && !suspicion && cached.takenAt >= recheckAt(load.replay.last);
+}
+
+/** Measures a replica's lag for all processes. That outlasts the request. */
+export function measureAndReport(scope: SharingScope, endpoint: SharingEndpoint): void {
+  scope.detach(async (own) => {
+    await measureLag(own, endpoint);
+    await reportLagNews(own);
+  });
 }
 
 /** Measures a replica's lag, also where no health checks run at intervals. Never rejects. */

@@ -75,6 +75,8 @@ export function createEndpointSharedState(): EndpointSharedState {
     ownLag: false,
     failedAt: -Infinity,
     probedAt: -Infinity,
+    calledAt: -Infinity,
+    followedAt: -Infinity,
     slowProbeAt: -Infinity,
     needsProbe: false,
     removedForAll: false,

@@ -166,6 +166,10 @@ export interface EndpointSharedState {
   failedAt: number;
   /** When the endpoint last answered a probe. */
   probedAt: number;
+  /** Of a database that scales to zero: the last call that the store has recorded, of any process. */
+  calledAt: number;
+  /** When a call to it last led to a report or a check (`shared-calls.ts`). */
+  followedAt: number;
   /** When a probe was found to take too long. */
   slowProbeAt: number;
   /** Others report something else than the endpoint said here: it has to be probed. */

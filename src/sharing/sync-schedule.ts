@@ -8,7 +8,7 @@
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { noteProposal } from "./decisions.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
-import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
+import { isMonitoredElsewhere, isProber, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
 import {
   coldStartWaitMs,
@@ -19,7 +19,8 @@ import {
   isSyncing,
 } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
-import { hasLagNews, measureLag, reportLagNews, unconfirmedStops } from "./shared-lag.ts";
+import { followCalls } from "./shared-calls.ts";
+import { hasLagNews, isUnconfirmedStop, measureAndReport, reportLagNews } from "./shared-lag.ts";
 import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
@@ -51,6 +52,7 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.refreshSharedState = (scope, isUrgent) => refresh(scope, sharedState, isUrgent);
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
+    checksForAll: () => isProber(client),
     isLoading: () => isLoading(client, sharedState, client.runtime.clock.now()),
     waitMs: () => coldStartWaitMs(client),
     onLagMeasured(endpoint: SharingEndpoint) {
@@ -145,6 +147,7 @@ export function syncWithCall(scope: SharingScope, now: number, answeredBy?: Heal
     syncSoon(client, sharedState);
   }
   if (answeredBy && isFirstAnswer(sharedState, answeredBy)) syncSoon(client, sharedState);
+  if (answeredBy && followCalls(scope, sharedState, now)) syncSoon(client, sharedState);
   const isUrgent = sharedState.hasNews && !client.runtime.persistentIO;
   if (isUrgent || isSyncDue(client, sharedState, now)) {
     scope.keep(syncAndFollowUp(scope, sharedState));
@@ -172,12 +175,12 @@ async function syncFully(
     if (awaitsTrials) await tryAndReport(scope);
     else scope.detach(tryAndReport);
   }
-  for (const endpoint of unconfirmedStops(client, sharedState)) {
-    scope.detach(async (own) => {
-      await measureLag(own, endpoint);
-      await reportLagNews(own);
-    });
+  for (const endpoint of client.endpoints.values()) {
+    if (endpoint.connector.scalesToZero) continue;
+    if (isUnconfirmedStop(sharedState, endpoint)) measureAndReport(scope, endpoint);
   }
+  // With a distant store, the first call has ended by now.
+  if (followCalls(scope, sharedState, client.runtime.clock.now())) syncSoon(client, sharedState);
   // Only a steady process can check the endpoints for the others.
   if (isSteady(sharedState) || sharedState.prober === "mine") {
     await renewMonitorLease(client, sharedState);

@@ -19,7 +19,7 @@ export function ageSnapshot(snapshot: Snapshot, byMs: number): Snapshot {
 
 function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot {
   const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
-  const { decision, answeredAgoMs, aloneForMs } = endpoint;
+  const { decision, answeredAgoMs, calledAgoMs, aloneForMs } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {
     ...rest,
@@ -31,6 +31,7 @@ function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot
       : { ramp: { ...ramp, elapsedMs } }),
     ...(decision && { decision: aged(decision, byMs) }),
     ...(answeredAgoMs === undefined ? {} : { answeredAgoMs: answeredAgoMs + byMs }),
+    ...(calledAgoMs === undefined ? {} : { calledAgoMs: calledAgoMs + byMs }),
     ...(aloneForMs === undefined ? {} : { aloneForMs: aloneForMs + byMs }),
     ...(role && { role: aged(role, byMs) }),
     ...(lag && { lag: aged(lag, byMs) }),

@@ -41,6 +41,8 @@ export interface Unanswered {
   readonly isFirstTry: boolean;
   /** To leave a silent server would gain something. */
   readonly hasAlternative: boolean;
+  /** Its database may be waking up, and a copy runs elsewhere. A later attempt would have to wait as long again. */
+  readonly awaitsWake: boolean;
 }
 
 export function decideSilence(finding: Finding, call: Unanswered): "wait" | "copy" | "giveUp" {
@@ -58,7 +60,7 @@ function givesUp(finding: Finding, call: Unanswered): boolean {
     case "overdue":
       return !call.isSent;
     case "silent":
-      return call.hasAlternative && (!call.isSent || call.mayStartAgain);
+      return call.hasAlternative && !call.awaitsWake && (!call.isSent || call.mayStartAgain);
     // The server says the same while TCP resends lost packets.
     case "connectionLost":
       return call.mayStartAgain && call.isFirstTry;
@@ -92,7 +94,8 @@ export function patienceMs(wait: Wait): number {
 function leastMs({ on, hasPeer, isReported, isWholeConnect, isAsleep }: Wait): number {
   if (isReported) return LOOK_MS;
   if (hasPeer) return SILENCE_MS.peer[on];
-  return isAsleep ? Infinity : SILENCE_MS.read[isWholeConnect ? "loggingIn" : on];
+  if (isAsleep) return SILENCE_MS.read.waking;
+  return SILENCE_MS.read[isWholeConnect ? "loggingIn" : on];
 }
 
 /** After how long without an answer the endpoint gets a health check, for a read that usually takes `usualMs`. */
@@ -107,5 +110,7 @@ export function livenessDelayMs({ samples, usual }: Pace, mostMs: number): numbe
   return Math.min(mostMs, Math.max(SILENCE_MS.liveness, Math.ceil(SLOWER.liveness * usual)));
 }
 
-/** The part of a read's timeout that is kept for waking a second database (our choice). Each gets half of the rest. */
-export const WAKE_RESERVE_MS = 1_000;
+/** The longest that a read waits for a silent server, of the time that it has. The other half is for the next server. */
+export function longestSilenceMs(timeLeftMs: number): number {
+  return timeLeftMs / 2;
+}

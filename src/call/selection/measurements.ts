@@ -14,6 +14,7 @@ import { patienceMs } from "../rules/silence.ts";
 import type { CallClient, MissingFacts, Operation } from "../state.ts";
 import { endpointsOf } from "../../topology/find-endpoints.ts";
 import { suspect } from "../../health/health-state.ts";
+import { noteWanted } from "../../health/record-attempt.ts";
 import { describeServer, RANK } from "../../health/server-description.ts";
 import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 import type { WaitEnd } from "../../async/wait.ts";
@@ -106,11 +107,19 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
     asked.add(endpoint);
     endpoint.measurementAskedAt = now;
     endpoint.member.load.roundTripMs ??= Infinity;
+    if (criteria.maxLagMs !== undefined) wantPrimary();
     const measuring = requestMeasurement(scope, endpoint, criteria).then(() =>
       awaited.delete(endpoint)
     );
     scope.keep(measuring);
     if (isAwaited) awaited.set(endpoint, measuring);
+  }
+
+  /** Without the primary's position the lag may stay unknown, and then the read goes there. */
+  function wantPrimary(): void {
+    for (const one of candidates(scope.client, operation).flat()) {
+      if (one.member.role === "primary") noteWanted(one, operation.now);
+    }
   }
 
   /** Until when an endpoint is waited for although an equal one can serve. */

@@ -11,7 +11,7 @@ import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "../rules/hedge.ts";
-import { type Finding, WAKE_RESERVE_MS } from "../rules/silence.ts";
+import type { Finding } from "../rules/silence.ts";
 import type { Attempt } from "../attempt.ts";
 import type { AttemptError } from "../running-attempt.ts";
 import { attributeFailure } from "../attribute-failure.ts";
@@ -93,26 +93,29 @@ export class HedgedRead<R> implements OverdueListener {
       budget: balance(client.budget, now) >= 1,
     });
     if (decision === "wait") return now + 1;
-    if (decision === "leave" && running.size === 1) return Infinity;
     const { watcher } = current.timer;
+    if (decision === "leave" && running.size === 1) {
+      return mayCopy || !current.lease ? Infinity : now + watcher.limitSilence(now);
+    }
     const isLast = [...running.keys()].at(-1) === current;
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
-    // A frozen one looks the same, so it must not use up the timeout.
-    const hasTime = operation.deadlineAt - now > now - this.#first.waitsSince + WAKE_RESERVE_MS;
     const asleep = [...client.endpoints.values()].filter((one) =>
-      hasTime && describeServer(client, one, now).sleep === "mayBeAsleep"
+      describeServer(client, one, now).sleep === "mayBeAsleep"
     );
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
-    const lookAt = now + watcher.look(now, isBrief);
+    let lookAt = now + watcher.look(now, isBrief);
     if (decision === "leave") return lookAt;
     const delayMs = this.#delayMs ?? Infinity;
     if (isLast && [...running.values()].every(({ finding }) => finding !== "slow")) {
       const afterMs = Math.round(now - this.#first.waitsSince);
-      const isCopied = mayCopy && actOn(watcher.finding, current, true) === "copy" &&
+      const isCopied = mayCopy && actOn(watcher.finding, current, { mayCopy }) === "copy" &&
         this.#send(isBrief ? amongAwake : view, afterMs, true);
-      if (!isCopied && running.size === 1) actOn(watcher.finding, current);
+      if (isCopied) watcher.noteCopy();
+      else if (running.size === 1 && actOn(watcher.finding, current) === "wait") {
+        lookAt = Math.min(lookAt, now + watcher.limitSilence(now));
+      }
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
     else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;

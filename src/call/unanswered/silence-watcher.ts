@@ -14,9 +14,13 @@ import {
   decideSilence,
   type Finding,
   livenessDelayMs,
+  longestSilenceMs,
   patienceMs,
+  type Unanswered,
   type Wait,
 } from "../rules/silence.ts";
+import { balance } from "../rules/retry-budget.ts";
+import { countedAttempts } from "../operation.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
 import { describeNow, describeServer } from "../../health/server-description.ts";
 import { hasOpenedSince, reportProbeSuccess } from "../../health/record-attempt.ts";
@@ -48,6 +52,8 @@ export class SilenceWatcher {
   /** The health check of `look`. */
   #question: "unasked" | "unanswered" | "answered" | "connectionLost" = "unasked";
   #askedAt = 0;
+  /** Whether the read has a copy on another endpoint, while this one's database may be waking up. */
+  #awaitsWake = false;
   /** What the last look found, and the endpoint's last sign of life before it. */
   #found: Finding = "slow";
   #foundAfter = 0;
@@ -89,6 +95,29 @@ export class SilenceWatcher {
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }
 
+  /** The read has been copied to another endpoint. */
+  noteCopy(): void {
+    const { endpoint, operation: { scope } } = this.#attempt;
+    this.#awaitsWake = describeNow(scope.client, endpoint).sleep === "mayBeAsleep";
+  }
+
+  /**
+   * For a read that cannot be copied: gives it up if the result of the liveness check would come too late for another
+   * attempt. Returns the time until the next call.
+   */
+  limitSilence(now: number): number {
+    if (this.#question === "unasked") {
+      const untilAskMs = this.#longestSilenceMs() / 2 - this.#quietMs(now);
+      if (untilAskMs >= 1) return untilAskMs;
+      this.#attempt.operation.scope.keep(this.#ask(now));
+    }
+    if (this.#question !== "unanswered") return Infinity;
+    const leftMs = this.#silenceLeftMs(now);
+    if (leftMs >= 1) return leftMs;
+    actOn("silent", this.#attempt);
+    return Infinity;
+  }
+
   /** For any statement: begins the liveness check if one is due, and returns the time until the next call. */
   check(now: number): number {
     this.#followSilence(now);
@@ -104,14 +133,12 @@ export class SilenceWatcher {
    * slow statement or a full pool, so a health check has to go unanswered as well.
    */
   #patienceLeftMs(now: number, known: Pick<Wait, "hasPeer" | "isReported" | "isAsleep">): number {
-    const { endpoint, pool, timer, operation: { scope, plan } } = this.#attempt;
+    const { endpoint, pool, operation: { scope, plan } } = this.#attempt;
     const { connector, answered, pool: { counts: { connectMs } } } = endpoint;
     // No connect has begun, as in the pause at a full server.
     if (pool.size === 0) return Infinity;
-    const awakeMs = (since: number): number =>
-      now - since - scope.client.deadlineTimers.blockedMs(since, now);
-    const heardAt = this.#heardAt();
-    const quietMs = Math.min(timer.ranMs(now), awakeMs(heardAt));
+    const quietMs = this.#quietMs(now);
+    const longestMs = this.#longestSilenceMs();
     const isConnecting = this.#question === "unasked" && isCold(pool.permits);
     const limitMs = patienceMs({
       ...known,
@@ -122,18 +149,46 @@ export class SilenceWatcher {
         : connector.transport === "http" && answered === 0,
       usualMs: (connectMs ?? 0) + (isConnecting || known.isReported ? 0 : this.#latencyMs),
     });
-    if (isConnecting) return limitMs - quietMs;
+    if (isConnecting) return Math.min(limitMs, longestMs) - quietMs;
     if (this.#question === "connectionLost") return 0;
     // From here on the liveness checks are enough.
-    if (this.#question === "answered" || limitMs === Infinity) return Infinity;
+    if (this.#question === "answered") return Infinity;
     // The first request to a service includes DNS and TLS. Half of the wait then passes before the check.
     const graceMs = connector.hasFixedRole && answered === 0 && !known.hasPeer ? limitMs / 2 : 0;
     if (this.#question === "unasked") {
-      const untilAskMs = graceMs + askAfterMs(plan.pace.usual || (connectMs ?? 0) / 2) - quietMs;
+      const usualMs = plan.pace.usual || (connectMs ?? 0) / 2;
+      // With a short timeout the check gets half of the wait.
+      const untilAskMs = Math.min(graceMs + askAfterMs(usualMs), longestMs / 2) - quietMs;
       if (untilAskMs >= 1) return untilAskMs;
       scope.keep(this.#ask(now));
     }
-    return limitMs - graceMs - awakeMs(Math.max(heardAt, this.#askedAt));
+    return Math.min(limitMs - graceMs - this.#unansweredMs(now), this.#silenceLeftMs(now));
+  }
+
+  /** What is left of the longest silence. A check that began late, as after a pause of this process, needs its time too. */
+  #silenceLeftMs(now: number): number {
+    const longestMs = this.#longestSilenceMs();
+    return Math.max(longestMs - this.#quietMs(now), longestMs / 4 - this.#unansweredMs(now));
+  }
+
+  /** For how long the health check has had no answer, and nothing else has come from the endpoint. */
+  #unansweredMs(now: number): number {
+    return this.#awakeMs(Math.max(this.#heardAt(), this.#askedAt), now);
+  }
+
+  #longestSilenceMs(): number {
+    const { operation: { deadlineAt, timeoutMs }, waitsSince } = this.#attempt;
+    return longestSilenceMs(Math.min(timeoutMs, deadlineAt - waitsSince));
+  }
+
+  /** For how long the attempt has had no sign of life from its endpoint. */
+  #quietMs(now: number): number {
+    return Math.min(this.#attempt.timer.ranMs(now), this.#awakeMs(this.#heardAt(), now));
+  }
+
+  /** The time since then in which this process was not blocked. */
+  #awakeMs(since: number, now: number): number {
+    return now - since - this.#attempt.operation.scope.client.deadlineTimers.blockedMs(since, now);
   }
 
   async #ask(now: number): Promise<void> {
@@ -216,7 +271,9 @@ export class SilenceWatcher {
       else if (now - silence.backAt >= timeoutMs) {
         actOn(isSuperseded ? "superseded" : this.#findAfterReturn(lease), this.#attempt);
       }
-    } else if (actOn(isSuperseded ? "superseded" : "silent", this.#attempt) === "wait") {
+    } else {
+      const finding = isSuperseded ? "superseded" : "silent";
+      if (actOn(finding, this.#attempt, { awaitsWake: this.#awaitsWake }) !== "wait") return;
       requestSuccessor(
         scope,
         endpoint,
@@ -244,23 +301,28 @@ export class SilenceWatcher {
 export function actOn(
   finding: Finding,
   attempt: RunningAttempt,
-  mayCopy = false,
+  { mayCopy = false, awaitsWake = false }: Partial<Pick<Unanswered, "mayCopy" | "awaitsWake">> = {},
 ): ReturnType<typeof decideSilence> {
   const { operation, lease } = attempt;
-  const { scope: { client }, pinnedConnection: pinned } = operation;
+  const { pinnedConnection: pinned } = operation;
   const decision = decideSilence(finding, {
     isSent: isSent(attempt),
     mayProveUnsent: mayProveUnsent(attempt),
     isRepeatable: operation.safety !== "write" || operation.hasIdempotencyKey,
     mayCopy,
-    mayStartAgain: pinned?.lease
-      ? pinned.mayStartAgain?.() === true
-      : client.settings.execution.retry.maxAttempts > 1,
+    awaitsWake,
+    mayStartAgain: pinned?.lease ? pinned.mayStartAgain?.() === true : hasAttemptLeft(attempt),
     isFirstTry: operation.lostAttempts === 0 && lease?.connection.inTransaction !== true,
     hasAlternative: finding === "silent" && hasAlternative(attempt),
   });
   if (decision === "giveUp") giveUp(finding, attempt);
   return decision;
+}
+
+function hasAttemptLeft({ operation, pool }: RunningAttempt): boolean {
+  const { settings, budget } = operation.scope.client;
+  return countedAttempts(operation) < settings.execution.retry.maxAttempts &&
+    balance(budget, pool.clock.now()) >= 1;
 }
 
 function giveUp(finding: Finding, attempt: RunningAttempt): void {

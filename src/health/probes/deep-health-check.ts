@@ -13,6 +13,7 @@ import type { Check } from "../../model/event.ts";
 import type { Connection, Inspection } from "../../ports/connector.ts";
 import { rescore } from "../circuit-breaker.ts";
 import { emitWarnings } from "../health-state.ts";
+import { checksFollowCalls } from "../scale-to-zero.ts";
 import { isMonitored } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";
@@ -36,11 +37,12 @@ export async function runDeepHealthCheck(
   const { load } = endpoint.member;
   const at = client.runtime.clock.now();
   const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
+  const keepsLag = isKept || checksFollowCalls(client, endpoint);
   endpoint.lagReading = undefined;
   // With a store the figure may be another process's, and expires by its age.
-  if (known.role !== "replica" || !(isKept || client.sharedMonitoring)) load.lagMs = undefined;
+  if (known.role !== "replica" || !(keepsLag || client.sharedMonitoring)) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if ((isKept || endpoint.isLagWanted) && failedMeasurement === undefined) {
+  else if ((keepsLag || endpoint.isLagWanted) && failedMeasurement === undefined) {
     endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };
   }

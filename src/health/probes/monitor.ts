@@ -35,6 +35,8 @@ import {
   probeDueAt,
   type ProbeFacts,
 } from "../rules/probe-schedule.ts";
+import { forgetOutdatedLag } from "../replication-lag.ts";
+import { checksFollowCalls, lagCheckDueAt } from "../scale-to-zero.ts";
 import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
@@ -81,6 +83,7 @@ export function planProbes(client: HealthClient): number {
   const { monitor, runtime: { clock, background }, settings } = client;
   const now = clock.now();
   const all = [...client.endpoints.values()];
+  for (const endpoint of all) forgetOutdatedLag(client, endpoint, now);
   const next = Math.min(...all.map((one) => dueAt(client, one, now)));
   // Calls, and the age of what other processes found, change the schedule without an event.
   monitor.reviewAt = all.some((one) => firstCheckAt(client, one) > now)
@@ -144,10 +147,16 @@ function firstCheckAt(client: HealthClient, endpoint: HealthEndpoint): number {
 }
 
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
+  if (endpoint.member.draining) return Infinity;
+  if (isRoleCheckDue(client, endpoint, now)) return -Infinity;
+  const scheduled = scheduledAt(client, endpoint, now);
+  if (!checksFollowCalls(client, endpoint)) return scheduled;
+  return Math.min(scheduled, lagCheckDueAt(client, endpoint, now));
+}
+
+function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
   const { usage, endpoints, settings, monitor } = client;
   const { member, health, healthSince, circuit, probes, pool } = endpoint;
-  if (member.draining) return Infinity;
-  if (isRoleCheckDue(client, endpoint, now)) return -Infinity;
   const duty = dutyFor(client, endpoint, now);
   const isDispensable = usage?.isReplaced() === true || endpoints.size === 1;
   const isWatched = isHealthWatched(client);
@@ -236,7 +245,7 @@ function isLeftToCalls(client: HealthClient, endpoint: HealthEndpoint, now: numb
     !isHealthWatched(client) && now >= client.tickedUntil;
 }
 
-/** A database that scales to zero is left asleep, unless it is in doubt while calls want it. */
+/** A database that scales to zero is checked at intervals only if it is in doubt while calls want it. */
 function dutyIfScalesToZero(
   client: HealthClient,
   { wantedAt }: HealthEndpoint,

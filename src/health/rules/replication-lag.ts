@@ -65,6 +65,22 @@ export function committedAt({ report }: LagReading, source: LastRoleReport): num
   return source.at - Math.max(0, reportedAt - at || 0);
 }
 
+/**
+ * The lag of a replica that cannot be compared with its primary; `undefined`: unknown. If it lacked changes, it does so
+ * until it replays. The figure that shows the end of a stop is an upper limit, because the store needs one.
+ */
+export function lagByLastFigure(
+  last: LagFigure | undefined,
+  { at, report }: LagReading,
+): number | undefined {
+  if (last?.position === undefined || last.lagMs < STOPPED_AFTER_MS) return undefined;
+  const grownMs = last.lagMs + at - last.at;
+  if (last.position === report.replayedPosition) return grownMs;
+  if (last.stoppedForMs === undefined) return undefined;
+  const { reportedAt = Infinity, replicatedAt = 0 } = report;
+  return Math.min(grownMs, Math.max(0, reportedAt - replicatedAt));
+}
+
 /** Whether a replica has replayed nothing between two figures. Without positions: whether its lag grew as fast as time passed. */
 function standsStill(earlier: LagFigure, later: LagFigure): boolean {
   if (later.lagMs === 0) return false;

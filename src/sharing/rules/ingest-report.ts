@@ -75,7 +75,16 @@ function ingestFinding(
     const { agoMs, ...figure } = lag;
     endpoint = { ...endpoint, lag: laterFigure(endpoint.lag, { ...figure, at: now - agoMs }) };
   }
-  return withOutdated(endpoint, word, now);
+  return withOutdated(withCall(endpoint, word, now), word, now);
+}
+
+function withCall(
+  endpoint: SharedEndpoint,
+  { calledAgoMs = Infinity }: EndpointReport,
+  now: number,
+): SharedEndpoint {
+  const calledAt = now - calledAgoMs;
+  return calledAt > (endpoint.calledAt ?? -Infinity) ? { ...endpoint, calledAt } : endpoint;
 }
 
 function withAnswer(

@@ -24,6 +24,7 @@ export interface CachedEndpoint {
   readonly decision?: SharedEndpoint["decision"];
   readonly follows?: SharedEndpoint["follows"];
   readonly answeredAt?: number | undefined;
+  readonly calledAt?: number | undefined;
   readonly baseline?: SharedEndpoint["baseline"];
   readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */
@@ -100,6 +101,7 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
     decision: told.decision && withInstant(told.decision, now),
     answeredAt: told.answeredAgoMs === undefined ? undefined : now - told.answeredAgoMs,
+    calledAt: told.calledAgoMs === undefined ? undefined : now - told.calledAgoMs,
     aloneSince: told.aloneForMs === undefined ? undefined : now - told.aloneForMs,
     openedAt: now - openForMs,
     until: now + remainingMs,

@@ -108,6 +108,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   // The clock correction (`store-clock.ts`) turns this into the present time.
   heardAt: [readNumber, Number.MAX_SAFE_INTEGER],
   answeredAt: readNumber,
+  calledAt: readNumber,
   ramp: { startedAt: [readNumber, REQUIRED], overMs: [readAmount, REQUIRED] },
   role: { role: [toRole, REQUIRED], generation: readCount, at: [readNumber, REQUIRED] },
   lag: {

@@ -65,7 +65,7 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
-  const { decision, answeredAt, aloneSince, baseline, follows } = endpoint;
+  const { decision, answeredAt, calledAt, aloneSince, baseline, follows } = endpoint;
   const running = trialOf(circuit, now);
   const trial = running ?? suspicion?.trial;
   const changes = changesOf(cluster, id).map(({ change, because, at }) =>
@@ -87,6 +87,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(follows && { follows }),
     ...(decision && { decision: withAge(decision, now) }),
     ...(answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
+    ...(calledAt !== undefined && { calledAgoMs: now - calledAt }),
     ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),
     ...(baseline && { baseline }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),

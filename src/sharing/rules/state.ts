@@ -149,6 +149,8 @@ export interface SharedEndpoint {
   readonly heardAt: number;
   /** When a process last had an answer from the endpoint. */
   readonly answeredAt?: number;
+  /** Of a database that scales to zero: when a process last called it. */
+  readonly calledAt?: number;
   readonly ramp?: { readonly startedAt: number; readonly overMs: number };
   readonly role?: { readonly role: Role; readonly generation?: number; readonly at: number };
   readonly lag?: LagFigure;

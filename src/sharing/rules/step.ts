@@ -22,7 +22,7 @@ import { isLagNews } from "./lag-record.ts";
 import { isReporter } from "./read-json.ts";
 import { recordDecisions } from "./record-decision.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
-import type { Cluster } from "./state.ts";
+import type { Cluster, SharedEndpoint } from "./state.ts";
 import { checkDueAt } from "./suspicion.ts";
 
 export type { ClusterEvent };
@@ -152,12 +152,19 @@ function withVersion(before: Cluster, after: Cluster): Cluster {
   return isNews(before, after) ? { ...after, version: before.version + 1 } : after;
 }
 
+/** A call to a database that scales to zero is worth one write in this time: the default of `probe.intervalMs`. */
+const CALL_PERIOD_MS = 10_000;
+
+function callPeriodOf({ calledAt = -Infinity }: SharedEndpoint): number {
+  return Math.floor(calledAt / CALL_PERIOD_MS);
+}
+
 function isNews(before: Cluster, after: Cluster): boolean {
   if (before.assignment !== after.assignment || before.changes !== after.changes) return true;
   if (before.endpoints.length !== after.endpoints.length) return true;
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];
-    return !was || isLagNews(was.lag, one.lag) ||
+    return !was || isLagNews(was.lag, one.lag) || callPeriodOf(was) !== callPeriodOf(one) ||
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||

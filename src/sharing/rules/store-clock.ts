@@ -47,6 +47,7 @@ function endpointOnClock(before: SharedEndpoint, now: number, rules: ClusterRule
     decision: { at: Math.floor(now) },
     aloneSince: now,
     answeredAt: now,
+    calledAt: now,
     ramp: { startedAt: now },
     role: { at: now },
     lag: { at: now },

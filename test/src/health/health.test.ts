@@ -139,15 +139,6 @@ describe("databases that scale to zero", () => {
     return s;
   }
 
-  test("a healthy endpoint gets no health checks", async () => {
-    const s = await withSleeper();
-    const asked = questions(s, s.b);
-    await readFor(s, 5_000, 100);
-    await s.clock.advance(60_000);
-    expect(asked).toEqual([]);
-    expect(s.b.statements.length).toBeGreaterThan(10);
-  });
-
   test("a down endpoint gets no health checks while idle, and recovers through a trial call", async () => {
     const s = await withSleeper();
     s.b.die();

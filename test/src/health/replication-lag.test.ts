@@ -1,10 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { Lag } from "../../../adapters/shared/postgres/admin/replication-lag.ts";
 import { stage, type StageOptions } from "../../support/stage/mod.ts";
+import { type Fault, replicate } from "../../support/stage/replication.ts";
 import { read, sharedStage } from "../../support/stage/shared.ts";
 import { readFor, statsOf } from "../../support/stage/watch.ts";
-
-type Fault = "stalled" | "disconnected" | "paused";
 
 /** Servers as an ordinary role sees them, at default intervals. Another process writes. */
 function cluster(options: StageOptions = {}, lives = true, transitMs = 0, applyDelayMs = 0) {
@@ -12,39 +10,9 @@ function cluster(options: StageOptions = {}, lives = true, transitMs = 0, applyD
     { probe: {}, balance: "roundRobin", readPreference: "secondaryPreferred", ...options },
     { background: lives, persistentIO: lives },
   );
-  const now = (): number => s.clock.now();
-  const commits = [now() - 3_600_000];
-  const faults = new Map<object, { fault: Fault; position: number }>();
-  s.a.report = () => ({ role: "primary", position: commits.length, reportedAt: now() });
-  for (const replica of [s.b, s.c]) {
-    const lag = new Lag();
-    replica.report = () => {
-      const sent = commits.filter((at) => at + transitMs <= now()).length;
-      const { fault, position = sent } = faults.get(replica) ?? {};
-      return {
-        role: "replica",
-        receiving: fault !== "disconnected" && s.a.condition === "up",
-        receivedPosition: fault === "paused" ? sent : position,
-        replayedPosition: position,
-        replicatedAt: commits[position - 1] ?? 0,
-        reportedAt: now(),
-      };
-    };
-    replica.vitals = () => {
-      const { receiving, receivedPosition, replayedPosition, replicatedAt } = replica.report();
-      const positions = [receivedPosition, replayedPosition, replicatedAt];
-      return {
-        applyDelayMs,
-        lagMs: lag.read([true, now(), receiving ? now() : null, false, ...positions]) ?? 0,
-      };
-    };
-  }
   return {
     ...s,
-    faults,
-    write: () => commits.push(now()),
-    stop: (replica: object, fault: Fault) =>
-      faults.set(replica, { fault, position: commits.length }),
+    ...replicate(s, transitMs, applyDelayMs),
     servers: async (ms: number) => [...new Set(await readFor(s, ms, 250))].toSorted(),
   };
 }

@@ -7,7 +7,13 @@ import {
   type SnapshotCopy,
 } from "../../../../adapters/integrations/cloudflare/mod.ts";
 import { scripted, type ScriptedConnector } from "../../../../adapters/connectors/scripted/mod.ts";
-import type { HoldfastEvent, HoldfastOptions, Snapshot } from "../../../../mod.ts";
+import {
+  createHoldfast,
+  type HoldfastEvent,
+  type HoldfastOptions,
+  type Snapshot,
+} from "../../../../mod.ts";
+import { replicate } from "../../../support/stage/replication.ts";
 import { down, entryOf, reporter, up } from "../../contract/store-stage.ts";
 import { FakeBase, FakeStorage, stateOf } from "./fake-object.ts";
 
@@ -163,6 +169,59 @@ describe("the coordinator", () => {
     const looks = events.flatMap((event) => event.type === "probe" ? [event.endpoint] : []);
     expect(looks).toContain("p");
     expect(looks).not.toContain("s");
+  });
+
+  describe("of a primary and a replica that scale to zero, with isolates that make one call", () => {
+    function computes() {
+      const [a, b] = (["primary", "replica"] as const).map((role) =>
+        scripted({ role, scalesToZero: true })
+      ) as [ScriptedConnector, ScriptedConnector];
+      const replication = replicate({ a, b, c: scripted(), clock: Date });
+      const endpoints = [
+        { id: "a", role: "primary", connector: a },
+        { id: "b", role: "replica", connector: b },
+      ] as const;
+      const { store, events, restart } = scene({ endpoints });
+      async function call(text: string): Promise<string> {
+        const db = createHoldfast({ endpoints, store, readPreference: "secondaryPreferred" });
+        const served = db.query(text).finally(() => db.close());
+        await pass(500);
+        return (await served).servedBy;
+      }
+      /** Who served the last read, and whom the coordinator has checked. It is evicted every ten seconds. */
+      async function traffic(seconds: number, writes: boolean) {
+        events.length = 0;
+        let servedBy;
+        for (let n = 0; n < seconds; n++) {
+          if (writes) await call("insert into t values (1)").then(replication.write);
+          else await pass(500);
+          servedBy = await call("select 1");
+          if (n % 10 === 9) restart();
+        }
+        return { servedBy, checked: checked() };
+      }
+      const checked = () =>
+        [...new Set(events.flatMap((one) => one.type === "probe" ? [one.endpoint] : []))]
+          .toSorted();
+      return { ...replication, b, events, traffic, checked };
+    }
+
+    test("finds a stop and its end, and sends nothing once the calls have ended", async () => {
+      const s = computes();
+      s.stop(s.b, "stalled");
+      expect(await s.traffic(35, true)).toEqual({ servedBy: "a", checked: ["a", "b"] });
+      await pass(15_000);
+      s.events.length = 0;
+      await pass(60 * MINUTE);
+      expect(s.checked()).toEqual([]);
+      expect(await s.traffic(1, false)).toMatchObject({ servedBy: "a" });
+      s.faults.clear();
+      expect(await s.traffic(25, false)).toMatchObject({ servedBy: "b" });
+    });
+
+    test("leaves the primary asleep while only the replica has calls", async () => {
+      expect(await computes().traffic(60, false)).toEqual({ servedBy: "b", checked: ["b"] });
+    });
   });
 
   test("does not rewrite the stored state for reports that change nothing", async () => {

@@ -19,6 +19,7 @@ const SENT = {
   mayStartAgain: true,
   isFirstTry: true,
   hasAlternative: true,
+  awaitsWake: false,
 };
 
 const leadingTo = (decision: string, facts: object): string =>
@@ -39,6 +40,13 @@ test.each([
   ["a read with no other server", "connectionLost leftBehind superseded replaced", {
     hasAlternative: false,
   }],
+  [
+    "a copied read whose database may be waking up",
+    "connectionLost leftBehind superseded replaced",
+    {
+      awaitsWake: true,
+    },
+  ],
   ["a retry", "silent leftBehind superseded replaced", { isFirstTry: false }],
   ["a call that cannot start again", "superseded replaced", { mayStartAgain: false }],
 ])("%s that was sent is given up only for: %s", (_, findings, facts) => {

@@ -1,9 +1,11 @@
 import { describe, expect, test } from "vitest";
 import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { ScriptedConnector } from "../../../../adapters/connectors/scripted/mod.ts";
+import type { ConnectOptions } from "../../../../src/ports/connector.ts";
 import { RequestPlatform } from "../../../support/request-platform.ts";
 import { expectIdle, firstOf, READ, sent } from "../../../support/stage/hedge.ts";
 import {
+  errorOf,
   next,
   server,
   type Stage,
@@ -30,6 +32,32 @@ function lone(): Stage {
 function silentAfterLogin(end: ScriptedConnector): void {
   const connect = end.connect.bind(end);
   end.connect = async (options) => Object.assign(await connect(options), { deaf: true });
+}
+
+/** Its first connect starts the database. Until that is up, a connect hangs; over HTTP the statement does. */
+function wakesIn(end: ScriptedConnector, wakeMs: number, transport: "tcp" | "http"): void {
+  const [connect, serve] = [end.connect.bind(end), end.serve.bind(end)];
+  let awake: Promise<void> | undefined;
+  const wake = (): Promise<void> => awake ??= end.wait(wakeMs);
+  if (transport === "tcp") {
+    end.condition = "silent";
+    const afterWake = (options?: ConnectOptions) =>
+      wake().then(() => {
+        end.revive();
+        return connect(options);
+      });
+    end.connect = (options) =>
+      end.condition === "up"
+        ? connect(options)
+        : Promise.race([connect(options), afterWake(options)]);
+    return;
+  }
+  Object.assign(end, { transport: "http", hasFixedRole: true });
+  end.serve = (answered) => {
+    let cancel: (() => void) | undefined;
+    void wake().then(() => cancel ??= serve(answered));
+    return () => (cancel ??= () => {})();
+  };
 }
 
 async function servedWithin(s: Stage, ms: number, text = READ): Promise<string> {
@@ -130,6 +158,14 @@ test("a read with an unknown function moves to the primary while it is unsent", 
   expect(told(s, "hedge")).toEqual([]);
 });
 
+test("a read with a short timeout leaves a frozen replica after half of it", async () => {
+  const s = lone();
+  await s.clock.runUntil(s.db.query(READ));
+  s.b.condition = "silent";
+  const reading = s.db.query(READ, [], { timeoutMs: 400 });
+  expect((await s.clock.runUntil(reading, 220)).servedBy).toBe("a");
+});
+
 test("a read with hedge: false moves, and has no second copy", async () => {
   const s = fresh();
   s.b.condition = "silent";
@@ -223,6 +259,58 @@ describe("among databases that scale to zero", () => {
       expect((await s.clock.runUntil(s.db.query(READ, [], { timeoutMs }))).servedBy).toBe("c");
       expect(s.a.connects).toBe(0);
     }
+  });
+
+  describe.each([
+    ["at its login", (end: ScriptedConnector) => void (end.condition = "silent")],
+    ["after its login", silentAfterLogin],
+  ])("the only replica, silent %s, takes half of a read's time", (_, silence) => {
+    test.each(
+      [
+        ["a plain read", READ, {}],
+        ["a read that may not be copied", READ, { hedge: false }],
+        ["a read with an unknown function", "select mine() from t", {}],
+        ["a read with maxLagMs", READ, {
+          readPreference: { mode: "secondaryPreferred", maxLagMs: 1_000 },
+        }],
+      ] as const,
+    )("%s", async (_, text, options) => {
+      for (const timeoutMs of [300, 1_000, 5_000, 8_000]) {
+        const s = await sleeping();
+        s.db.isolate("c");
+        silence(s.b);
+        const reading = s.db.query(text, [], { ...options, timeoutMs });
+        expect((await s.clock.runUntil(reading, timeoutMs / 2 + 20)).servedBy).toBe("a");
+      }
+    });
+  });
+
+  test.each([{}, { hedge: false }] as const)(
+    "a slow statement on one that answers may use all of its time: %j",
+    async (options) => {
+      const s = await sleeping();
+      next(s.b, "silence");
+      const reading = s.db.query(READ, [], { ...options, timeoutMs: 800 });
+      expect(await errorOf(s, reading)).toMatchObject({ code: "DEADLINE", attempts: 1 });
+      expect([s.a.connects, s.c.connects]).toEqual([0, 0]);
+    },
+  );
+
+  describe.each(["tcp", "http"] as const)("that all take long to wake, over %s", (transport) => {
+    test.each([5_000, 7_000, 14_000, 20_000, 28_000])(
+      "a read is served after %d ms, as with one URL",
+      async (wakeMs) => {
+        const s = await sleeping();
+        for (const one of [s.a, s.b, s.c]) wakesIn(one, wakeMs, transport);
+        await s.clock.runUntil(s.db.query(READ));
+      },
+    );
+
+    test("the last attempt of a read that may not be copied waits for its server", async () => {
+      const s = await sleeping();
+      for (const one of [s.a, s.b, s.c]) wakesIn(one, 14_000, transport);
+      await s.clock.runUntil(s.db.query(READ, [], { hedge: false }));
+    });
   });
 
   test("the option hedge still sends its copy", async () => {

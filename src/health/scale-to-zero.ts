@@ -1,0 +1,76 @@
+/**
+ * Health checks that follow calls. A check at intervals would keep a database awake that scales to zero, and a managed
+ * service bills it. Calls show that such an endpoint is healthy, but not how far a replica lags.
+ *
+ * @module
+ */
+
+import { hasStopped, PRECISION_MS, STOPPED_AFTER_MS } from "./rules/replication-lag.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
+
+/** A database that scales to zero is still awake this long after a call: Neon's shortest setting. */
+export const AWAKE_MS = 60_000;
+
+/** A lag figure that no check renews is dropped after so many intervals, as the figures of a store are. */
+const LAG_VALID_INTERVALS = 3;
+
+/** Whether calls to the endpoint decide when its lag is measured. With a single endpoint, no choice depends on that. */
+export function checksFollowCalls(
+  { endpoints, settings }: HealthClient,
+  { connector }: HealthEndpoint,
+): boolean {
+  return (connector.scalesToZero === true || connector.hasFixedRole === true) &&
+    endpoints.size > 1 && settings.probe.intervalMs > 0;
+}
+
+/**
+ * When it last answered a call of this client. For a stopped replica, a read that avoided it counts too: the check takes
+ * the place of that read, since nothing else would show that it replicates again.
+ */
+export function calledAt({ answeredAt, wantedAt, member }: HealthEndpoint): number {
+  return hasStopped(member.load) ? Math.max(answeredAt, wantedAt) : answeredAt;
+}
+
+/** When the next check of a replica's lag is due; `Infinity`: not before another call. */
+export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
+  const { settings: { probe: { intervalMs } }, sharedMonitoring, usage } = client;
+  const { member: { role, load }, health, circuit, probes, shared } = endpoint;
+  const isWell = health.state === "alive" && circuit.phase === "closed";
+  if (role === "primary" || !isWell || probes.runningSince !== undefined) return Infinity;
+  if (sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return Infinity;
+  const checkedAt = Math.max(probes.endedAt, endpoint.measuredAt ?? -Infinity, shared.lagAt);
+  // The next figure shows whether a replica that lags has stopped.
+  const mayHaveStopped = (load.lagMs ?? 0) > PRECISION_MS && !hasStopped(load);
+  const pauseMs = mayHaveStopped ? Math.min(intervalMs, STOPPED_AFTER_MS) : intervalMs;
+  const own = Math.min(calledAt(endpoint), endpoint.wantedAt);
+  // The calls of others become known late, and a tick is rare: there the check may come a pause after the last call.
+  if (now < client.tickedUntil || sharedMonitoring?.checksForAll() === true) {
+    const last = Math.max(own, shared.calledAt);
+    return last > checkedAt && now - last <= AWAKE_MS ? checkedAt + pauseMs : Infinity;
+  }
+  // A client that is used only for a moment sends no more requests than its driver would.
+  const dueAt = Math.max(checkedAt, usage?.startedAt ?? now) + pauseMs;
+  return own >= dueAt && now - own <= AWAKE_MS ? dueAt : Infinity;
+}
+
+/** Whether a primary that scales to zero may be asked for its position, to compare a replica's with it: once after a call. */
+export function mayAskForPosition(
+  { runtime, settings }: HealthClient,
+  { answeredAt, wantedAt, shared }: HealthEndpoint,
+): boolean {
+  const last = Math.max(answeredAt, wantedAt, shared.calledAt);
+  // Isolates report one call of each interval to the coordinator.
+  const unreportedMs = runtime.coordinates === true ? settings.probe.intervalMs : 0;
+  return runtime.clock.now() - last <= AWAKE_MS && last + unreportedMs > shared.probedAt;
+}
+
+/** Whether its lag figure is too old to be shown or scored. A stop holds until a check finds its end. */
+export function hasOutdatedLag(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  now: number,
+): boolean {
+  const { member: { load }, shared } = endpoint;
+  return load.lagMs !== undefined && checksFollowCalls(client, endpoint) && !hasStopped(load) &&
+    now - shared.lagAt > LAG_VALID_INTERVALS * client.settings.probe.intervalMs;
+}
