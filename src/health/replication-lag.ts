@@ -23,7 +23,7 @@ import {
   STOPPED_AFTER_MS,
   TRANSIT_MS,
 } from "./rules/replication-lag.ts";
-import { checksFollowCalls, hasOutdatedLag, mayAskForPosition } from "./scale-to-zero.ts";
+import { checksFollowCalls, hasOutdatedLag, mayAskForPosition } from "./checks-after-calls.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { detailsOfLastError } from "./unavailable-reason.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";

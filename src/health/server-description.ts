@@ -11,7 +11,7 @@ import type { CircuitPhase } from "../model/event.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { checksSuspects, isMonitored } from "./probes/is-monitored.ts";
 import { isStillStopped } from "./rules/replication-lag.ts";
-import { AWAKE_MS } from "./scale-to-zero.ts";
+import { AWAKE_MS } from "./checks-after-calls.ts";
 
 /** A call takes a server of the lowest rank (`routing/ranking.ts`). Only a call can rank a server as `tried`. */
 export const RANK = {

@@ -1,11 +1,11 @@
 /**
  * Calls to databases that scale to zero, in the shared state. They tell the process that checks for all which databases
- * are awake (`health/scale-to-zero.ts`).
+ * are awake (`health/checks-after-calls.ts`).
  *
  * @module
  */
 
-import { AWAKE_MS, calledAt, checksFollowCalls } from "../health/scale-to-zero.ts";
+import { AWAKE_MS, calledAt, checksFollowCalls } from "../health/checks-after-calls.ts";
 import type { EndpointReport } from "../model/shared-state.ts";
 import { isUnconfirmedStop, measureAndReport } from "./shared-lag.ts";
 import { isSteady, isStrong } from "./shared-state.ts";

@@ -110,7 +110,10 @@ export function livenessDelayMs({ samples, usual }: Pace, mostMs: number): numbe
   return Math.min(mostMs, Math.max(SILENCE_MS.liveness, Math.ceil(SLOWER.liveness * usual)));
 }
 
-/** The longest that a read waits for a silent server, of the time that it has. The other half is for the next server. */
+/**
+ * The longest that a read waits for a silent server, of the time that it has. The other half is for the next server. A
+ * shorter pause than `SILENCE_MS.check` is no evidence.
+ */
 export function longestSilenceMs(timeLeftMs: number): number {
-  return timeLeftMs / 2;
+  return Math.max(SILENCE_MS.check, timeLeftMs / 2);
 }

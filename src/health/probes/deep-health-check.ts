@@ -13,7 +13,7 @@ import type { Check } from "../../model/event.ts";
 import type { Connection, Inspection } from "../../ports/connector.ts";
 import { rescore } from "../circuit-breaker.ts";
 import { emitWarnings } from "../health-state.ts";
-import { checksFollowCalls } from "../scale-to-zero.ts";
+import { checksFollowCalls } from "../checks-after-calls.ts";
 import { isMonitored } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";

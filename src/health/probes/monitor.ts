@@ -36,7 +36,7 @@ import {
   type ProbeFacts,
 } from "../rules/probe-schedule.ts";
 import { forgetOutdatedLag } from "../replication-lag.ts";
-import { checksFollowCalls, lagCheckDueAt } from "../scale-to-zero.ts";
+import { checksFollowCalls, lagCheckDueAt } from "../checks-after-calls.ts";
 import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
@@ -264,6 +264,7 @@ async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<v
   const startedAt = clock.now();
   probes.runningSince = startedAt;
   probes.requestedAt = Infinity;
+  probes.answeredBefore = endpoint.answered;
   await probeAndReport(scope, endpoint);
   probes.runningSince = undefined;
   probes.endedAt = clock.now();

@@ -51,6 +51,8 @@ export interface ProbeHistory {
   doubtedAt: number;
   /** When a check was asked for that has not begun yet; `Infinity`: none was. */
   requestedAt: number;
+  /** How many calls the endpoint had answered when the last check began. */
+  answeredBefore: number;
   /** The factor of the next interval, so that many processes do not check in step. */
   jitter: number;
 }
@@ -83,6 +85,7 @@ export function noProbes(): ProbeHistory {
     endedAt: -Infinity,
     doubtedAt: -Infinity,
     requestedAt: Infinity,
+    answeredBefore: 0,
     jitter: 1,
     runningSince: undefined,
   };

@@ -66,17 +66,16 @@ export function committedAt({ report }: LagReading, source: LastRoleReport): num
 }
 
 /**
- * The lag of a replica that cannot be compared with its primary; `undefined`: unknown. If it lacked changes, it does so
- * until it replays. The figure that shows the end of a stop is an upper limit, because the store needs one.
+ * The lag of a replica that cannot be compared with its primary; `undefined`: unknown. One that had stopped lacks
+ * changes until it replays. Then the figure is an upper limit, because only a figure ends the stop in the store.
  */
 export function lagByLastFigure(
   last: LagFigure | undefined,
   { at, report }: LagReading,
 ): number | undefined {
-  if (last?.position === undefined || last.lagMs < STOPPED_AFTER_MS) return undefined;
+  if (last?.position === undefined || last.stoppedForMs === undefined) return undefined;
   const grownMs = last.lagMs + at - last.at;
   if (last.position === report.replayedPosition) return grownMs;
-  if (last.stoppedForMs === undefined) return undefined;
   const { reportedAt = Infinity, replicatedAt = 0 } = report;
   return Math.min(grownMs, Math.max(0, reportedAt - replicatedAt));
 }

@@ -194,8 +194,9 @@ describe("clients that make one call", () => {
     expect(await s.checksDuring(reads)).toMatchObject({ a: 0 });
     expect(await s.traffic(s.open, 1, false)).toEqual(["a"]);
     s.faults.clear();
+    await s.clock.advance(120_000);
     expect(await s.checksDuring(reads)).toMatchObject({ a: 0 });
-    expect(await s.traffic(s.open, 35, false)).toEqual(["b"]);
+    expect(await s.traffic(s.open(), 35, false)).toEqual(["b"]);
   });
 });
 

@@ -11,6 +11,9 @@ import type { HealthClient, HealthEndpoint } from "./state.ts";
 /** A database that scales to zero is still awake this long after a call: Neon's shortest setting. */
 export const AWAKE_MS = 60_000;
 
+/** The fewest calls between two checks of a replica that seems well: else rare calls would each bring one (our choice). */
+const MIN_CALLS = 2;
+
 /** A lag figure that no check renews is dropped after so many intervals, as the figures of a store are. */
 const LAG_VALID_INTERVALS = 3;
 
@@ -34,23 +37,31 @@ export function calledAt({ answeredAt, wantedAt, member }: HealthEndpoint): numb
 /** When the next check of a replica's lag is due; `Infinity`: not before another call. */
 export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
   const { settings: { probe: { intervalMs } }, sharedMonitoring, usage } = client;
-  const { member: { role, load }, health, circuit, probes, shared } = endpoint;
-  const isWell = health.state === "alive" && circuit.phase === "closed";
-  if (role === "primary" || !isWell || probes.runningSince !== undefined) return Infinity;
-  if (sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return Infinity;
+  const { member: { load }, probes, shared } = endpoint;
+  if (!isLeftToLagChecks(client, endpoint)) return Infinity;
   const checkedAt = Math.max(probes.endedAt, endpoint.measuredAt ?? -Infinity, shared.lagAt);
+  const isLagging = (load.lagMs ?? 0) > PRECISION_MS || hasStopped(load);
   // The next figure shows whether a replica that lags has stopped.
-  const mayHaveStopped = (load.lagMs ?? 0) > PRECISION_MS && !hasStopped(load);
-  const pauseMs = mayHaveStopped ? Math.min(intervalMs, STOPPED_AFTER_MS) : intervalMs;
+  const pauseMs = isLagging && !hasStopped(load)
+    ? Math.min(intervalMs, STOPPED_AFTER_MS)
+    : intervalMs;
   const own = Math.min(calledAt(endpoint), endpoint.wantedAt);
   // The calls of others become known late, and a tick is rare: there the check may come a pause after the last call.
   if (now < client.tickedUntil || sharedMonitoring?.checksForAll() === true) {
     const last = Math.max(own, shared.calledAt);
     return last > checkedAt && now - last <= AWAKE_MS ? checkedAt + pauseMs : Infinity;
   }
+  if (!isLagging && endpoint.answered - probes.answeredBefore < MIN_CALLS) return Infinity;
   // A client that is used only for a moment sends no more requests than its driver would.
   const dueAt = Math.max(checkedAt, usage?.startedAt ?? now) + pauseMs;
   return own >= dueAt && now - own <= AWAKE_MS ? dueAt : Infinity;
+}
+
+/** Whether it may be a replica, and gets no other check: one that is in doubt has its own schedule. */
+function isLeftToLagChecks({ sharedMonitoring }: HealthClient, endpoint: HealthEndpoint): boolean {
+  const { member, health, circuit, probes } = endpoint;
+  return member.role !== "primary" && health.state === "alive" && circuit.phase === "closed" &&
+    probes.runningSince === undefined && sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
 }
 
 /** Whether a primary that scales to zero may be asked for its position, to compare a replica's with it: once after a call. */
