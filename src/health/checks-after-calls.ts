@@ -14,6 +14,9 @@ export const AWAKE_MS = 60_000;
 /** The fewest calls between two checks of a replica that seems well: else rare calls would each bring one (our choice). */
 const MIN_CALLS = 2;
 
+/** A coordinator that has heard of no call to a replica for so many intervals leaves it alone (our choice). */
+const IDLE_INTERVALS = 1.5;
+
 /** A lag figure that no check renews is dropped after so many intervals, as the figures of a store are. */
 const LAG_VALID_INTERVALS = 3;
 
@@ -49,7 +52,8 @@ export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, no
   // The calls of others become known late, and a tick is rare: there the check may come a pause after the last call.
   if (now < client.tickedUntil || sharedMonitoring?.checksForAll() === true) {
     const last = Math.max(own, shared.calledAt);
-    return last > checkedAt && now - last <= AWAKE_MS ? checkedAt + pauseMs : Infinity;
+    const isIdle = client.runtime.coordinates === true && now - last > IDLE_INTERVALS * intervalMs;
+    return !isIdle && isInUseSince(client, last, checkedAt, now) ? checkedAt + pauseMs : Infinity;
   }
   if (!isLagging && endpoint.answered - probes.answeredBefore < MIN_CALLS) return Infinity;
   // A client that is used only for a moment sends no more requests than its driver would.
@@ -66,13 +70,23 @@ function isLeftToLagChecks({ sharedMonitoring }: HealthClient, endpoint: HealthE
 
 /** Whether a primary that scales to zero may be asked for its position, to compare a replica's with it: once after a call. */
 export function mayAskForPosition(
-  { runtime, settings }: HealthClient,
+  client: HealthClient,
   { answeredAt, wantedAt, shared }: HealthEndpoint,
 ): boolean {
   const last = Math.max(answeredAt, wantedAt, shared.calledAt);
-  // Isolates report one call of each interval to the coordinator.
+  return isInUseSince(client, last, shared.probedAt, client.runtime.clock.now());
+}
+
+/** Whether a database is still awake by a call, and may have had one since its last check. */
+function isInUseSince(
+  { runtime, settings }: HealthClient,
+  lastCallAt: number,
+  checkedAt: number,
+  now: number,
+): boolean {
+  // A coordinator hears of one call in each interval.
   const unreportedMs = runtime.coordinates === true ? settings.probe.intervalMs : 0;
-  return runtime.clock.now() - last <= AWAKE_MS && last + unreportedMs > shared.probedAt;
+  return now - lastCallAt <= AWAKE_MS && lastCallAt + unreportedMs > checkedAt;
 }
 
 /** Whether its lag figure is too old to be shown or scored. A stop holds until a check finds its end. */

@@ -41,7 +41,7 @@ export interface Unanswered {
   readonly isFirstTry: boolean;
   /** To leave a silent server would gain something. */
   readonly hasAlternative: boolean;
-  /** Its database may be waking up, and a copy runs elsewhere. A later attempt would have to wait as long again. */
+  /** Its database may be waking up, and it gets a copy elsewhere. A later attempt would have to wait as long again. */
   readonly awaitsWake: boolean;
 }
 

@@ -112,8 +112,7 @@ export class HedgedRead<R> implements OverdueListener {
       const afterMs = Math.round(now - this.#first.waitsSince);
       const isCopied = mayCopy && actOn(watcher.finding, current, { mayCopy }) === "copy" &&
         this.#send(isBrief ? amongAwake : view, afterMs, true);
-      if (isCopied) watcher.noteCopy();
-      else if (running.size === 1 && actOn(watcher.finding, current) === "wait") {
+      if (!isCopied && running.size === 1 && actOn(watcher.finding, current) === "wait") {
         lookAt = Math.min(lookAt, now + watcher.limitSilence(now));
       }
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);

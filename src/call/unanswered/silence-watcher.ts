@@ -52,8 +52,8 @@ export class SilenceWatcher {
   /** The health check of `look`. */
   #question: "unasked" | "unanswered" | "answered" | "connectionLost" = "unasked";
   #askedAt = 0;
-  /** Whether the read has a copy on another endpoint, while this one's database may be waking up. */
-  #awaitsWake = false;
+  /** Whether the read gets a copy on another endpoint, while this one's database may be waking up. */
+  #awaitsWake: boolean | undefined;
   /** What the last look found, and the endpoint's last sign of life before it. */
   #found: Finding = "slow";
   #foundAfter = 0;
@@ -86,6 +86,7 @@ export class SilenceWatcher {
     const { isSuspect, sleep } = describeServer(operation.scope.client, endpoint, now);
     const isReported = hasOpenedSince(endpoint, operation) || (isSuspect && !this.#wasSuspect);
     const known = { hasPeer, isReported, isAsleep: sleep === "mayBeAsleep" };
+    this.#awaitsWake ??= known.isAsleep;
     const leftMs = isReported && !lease ? 0 : this.#patienceLeftMs(now, known);
     if (leftMs >= 1) this.#found = "slow";
     else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
@@ -95,17 +96,12 @@ export class SilenceWatcher {
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }
 
-  /** The read has been copied to another endpoint. */
-  noteCopy(): void {
-    const { endpoint, operation: { scope } } = this.#attempt;
-    this.#awaitsWake = describeNow(scope.client, endpoint).sleep === "mayBeAsleep";
-  }
-
   /**
    * For a read that cannot be copied: gives it up if the result of the liveness check would come too late for another
    * attempt. Returns the time until the next call.
    */
   limitSilence(now: number): number {
+    this.#awaitsWake = false;
     if (this.#question === "unasked") {
       const untilAskMs = this.#longestSilenceMs() / 2 - this.#quietMs(now);
       if (untilAskMs >= 1) return untilAskMs;
@@ -273,7 +269,9 @@ export class SilenceWatcher {
       }
     } else {
       const finding = isSuperseded ? "superseded" : "silent";
-      if (actOn(finding, this.#attempt, { awaitsWake: this.#awaitsWake }) !== "wait") return;
+      if (actOn(finding, this.#attempt, { awaitsWake: this.#awaitsWake === true }) !== "wait") {
+        return;
+      }
       requestSuccessor(
         scope,
         endpoint,

@@ -17,10 +17,10 @@ export const SILENCE_MS = {
   peer: { connecting: 250, asking: 200 },
   /**
    * A read that would have to move to a less preferred server. The limits are well over a round
-   * trip to the other side of the world. `waking`: a database that scales to zero may be asleep. Its health check
-   * fails after 6 s by default, and the read is to have its copy before that.
+   * trip to the other side of the world. `waking`: a database that scales to zero may be asleep. That is about as
+   * long as its health check may take by default.
    */
-  read: { connecting: 650, loggingIn: 2_500, asking: 500, waking: 5_500 },
+  read: { connecting: 650, loggingIn: 2_500, asking: 500, waking: 6_000 },
   /**
    * A write that waits for the role of a rival of the primary. `answering`: the server itself has
    * replied to the login. `answered`: the server has reported that it is a primary, and that report

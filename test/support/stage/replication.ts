@@ -9,8 +9,15 @@ interface Servers extends Record<"a" | "b" | "c", ScriptedConnector> {
   readonly clock: { now(): number };
 }
 
-/** Makes `b` and `c` replicate from `a`. `write` commits there without a call. */
-export function replicate(s: Servers, transitMs = 0, applyDelayMs = 0) {
+interface Replication {
+  readonly faults: Map<object, unknown>;
+  /** Commits on the primary, without a call. */
+  readonly write: () => unknown;
+  readonly stop: (replica: object, fault: Fault) => unknown;
+}
+
+/** Makes `b` and `c` replicate from `a`. */
+export function replicate(s: Servers, transitMs = 0, applyDelayMs = 0): Replication {
   const now = (): number => s.clock.now();
   const commits = [now() - 3_600_000];
   const faults = new Map<object, { fault: Fault; position: number }>();

@@ -297,7 +297,7 @@ describe("among databases that scale to zero", () => {
   );
 
   describe.each(["tcp", "http"] as const)("that all take long to wake, over %s", (transport) => {
-    test.each([5_000, 7_000, 14_000, 20_000, 28_000])(
+    test.each([5_500, 7_000, 14_000, 20_000, 28_000])(
       "a read is served after %d ms, as with one URL",
       async (wakeMs) => {
         const s = await sleeping();
