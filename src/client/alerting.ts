@@ -4,6 +4,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../async/background.ts";
 import { allDelivered, ownFiring } from "../observability/alert-state.ts";
 import type { AlertMetrics } from "../observability/rules/alert-metrics.ts";
 import { QUIET, stepAlerts } from "../observability/rules/alerts.ts";
@@ -25,7 +26,7 @@ function schedule(client: ClientState): void {
   if (client.closed) return;
   const { alerting, runtime: { clock }, settings: { alerts: { intervalMs } } } = client;
   const dueAt = clock.now() + intervalMs;
-  alerting.nextLook = clock.background(intervalMs, () => {
+  alerting.nextLook = backgroundTimer(client.runtime, intervalMs, () => {
     alerting.blockedMs += Math.max(0, clock.now() - dueAt);
     void checkAlerts(client);
     schedule(client);

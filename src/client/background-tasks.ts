@@ -5,6 +5,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../async/background.ts";
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
 import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.ts";
@@ -53,5 +54,5 @@ function warm(client: ClientState, endpoint: EndpointState): void {
     if (!isChecked && !client.closed && endpoint.circuit.phase === "closed") endpoint.pool.warm();
   };
   if (delayMs === 0) open();
-  else client.runtime.clock.background(delayMs, open);
+  else backgroundTimer(client.runtime, delayMs, open);
 }

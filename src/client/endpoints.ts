@@ -173,6 +173,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
         keeps: persistentIO && connector.transport === "socket",
         keepsSessions: persistentIO && connector.transport === "http",
         invocation: () => client.runtime.invocation?.(),
+        outsideRequest: client.runtime.outsideRequest,
         offset: random(),
       },
       {

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { inBackground } from "../async/background.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
 import { allDelivered, createAlertingState, isDelivering } from "../observability/alert-state.ts";
@@ -125,9 +126,13 @@ export const alerts: Alerts = {
   readOptions: readAlerts,
   state: (client) => ({
     alerting: createAlertingState(
-      client.settings.alerts.deliver.map((sink) =>
-        new AlertDelivery<AlertChange>(inSession(client, sink), client.runtime.clock)
-      ),
+      client.settings.alerts.deliver.map((sink) => {
+        const deliver = inSession(client, sink);
+        return new AlertDelivery<AlertChange>(
+          (alert, signal) => inBackground(client.runtime, () => deliver(alert, signal)),
+          client.runtime.clock,
+        );
+      }),
     ),
   }),
   start: startAlerting,

@@ -8,6 +8,7 @@
  * @module
  */
 
+import { inBackground } from "../async/background.ts";
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import { ClosedError, type HoldfastError } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -141,7 +142,7 @@ export class Subscriptions implements SubscriptionSet {
     try {
       endpoint = await selectPrimary(this.#scope, this, this.#failures > 0);
       if (this.over) return;
-      this.#connection = await ListeningConnection.open(this.#scope, this, endpoint, {
+      const connection = await ListeningConnection.open(this.#scope, this, endpoint, {
         onLost: () => this.#wake?.(),
         onNotification: (notification) => {
           for (const one of this.#byChannel.get(notification.channel) ?? []) {
@@ -149,8 +150,9 @@ export class Subscriptions implements SubscriptionSet {
           }
         },
       });
-      await this.#serve(this.#connection);
-      await this.#connection.close();
+      this.#connection = connection;
+      await inBackground(this.runtime, () => this.#serve(connection));
+      await connection.close();
     } catch (thrown) {
       this.#connection?.destroy();
       this.#connection = undefined;

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../async/background.ts";
 import { type Lease, type Owner, replaceable } from "./lease.ts";
 import { sizeOf } from "./rules/permits.ts";
 import type { CloseReason } from "../model/connection-event.ts";
@@ -140,7 +141,7 @@ export class IdleConnections {
       min > 0 ? SWEEP_MS : Infinity,
     );
     if (everyMs === Infinity) return;
-    this.#timer = this.#host.clock.background(everyMs, () => {
+    this.#timer = backgroundTimer(this.#host, everyMs, () => {
       this.#timer = undefined;
       this.sweep();
       if (this.#leases.length > 0 || min > 0) this.watch();

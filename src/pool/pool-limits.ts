@@ -51,6 +51,7 @@ export interface PoolEnvironment {
   /** Whether the sessions of HTTP connections may outlive their call. @default {false} */
   readonly keepsSessions?: boolean;
   readonly invocation?: Runtime["invocation"];
+  readonly outsideRequest?: Runtime["outsideRequest"];
   /**
    * A uniform draw from [0, 1): pools of many processes do not replace their connections in step.
    */

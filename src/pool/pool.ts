@@ -54,6 +54,7 @@ export class Pool implements PoolParts {
   sharesLocks = false;
   readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
+  readonly outsideRequest: PoolEnvironment["outsideRequest"];
   readonly keeps: boolean;
   readonly offset: number;
   readonly limits: PoolLimits;
@@ -81,6 +82,7 @@ export class Pool implements PoolParts {
 
   constructor(connector: Connector, place: PoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     this.clock = place.clock;
+    this.outsideRequest = place.outsideRequest;
     this.keeps = place.keeps;
     this.offset = place.offset;
     this.limits = limits;

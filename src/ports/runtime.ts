@@ -61,6 +61,8 @@ export interface Runtime {
   readonly background: boolean;
   /** @internal The request in which it is called, if the platform tells. */
   readonly invocation?: () => Invocation | undefined;
+  /** @internal Runs `work` outside the running request's asynchronous context, but for what keeps the work alive. */
+  readonly outsideRequest?: <T>(work: () => T) => T;
   /** @internal Whether the platform freezes the process after each request, without a way to delay that. */
   readonly freezes?: () => boolean;
   /**

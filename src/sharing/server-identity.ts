@@ -5,6 +5,7 @@
  * @module
  */
 
+import { inBackground } from "../async/background.ts";
 import type { ServerName, Snapshot } from "../model/shared-state.ts";
 import type { LeasingStore, Store, StoreTerms } from "../ports/store.ts";
 import { readSnapshot } from "./rules/codec.ts";
@@ -25,16 +26,24 @@ export function serverOf(client: SharingClient, id: string): string {
   return namesOf(client)?.find((one) => one.id === id)?.server || id;
 }
 
-/** The store, as this client uses it. */
+/** The store, as this client uses it. Its methods never run in the context of a request. */
 export function withServerNames(
   client: SharingClient,
   store: Store,
 ): Store & Partial<Pick<LeasingStore, "command" | "lease" | "unlease">> {
   function exchange<T>(message: T, send: (named: T) => Promise<Snapshot>): Promise<Snapshot> {
     const servers = namesOf(client);
-    return servers === undefined
-      ? send(message)
-      : Promise.resolve(send({ ...message, servers })).then((answer) => translated(client, answer));
+    const sent = inBackground(
+      client.runtime,
+      () => send(servers ? { ...message, servers } : message),
+    );
+    return servers ? Promise.resolve(sent).then((answer) => translated(client, answer)) : sent;
+  }
+  function onLease<R extends { readonly name: string }, T>(request: R, send: (named: R) => T): T {
+    return inBackground(
+      client.runtime,
+      () => send({ ...request, name: leaseName(client, request.name) }),
+    );
   }
   // A client never claims a trial: the store grants one in a snapshot.
   return {
@@ -46,8 +55,8 @@ export function withServerNames(
       command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
     }),
     ...(isLeasing(store) && {
-      lease: (request) => store.lease({ ...request, name: leaseName(client, request.name) }),
-      unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
+      lease: (request) => onLease(request, (named) => store.lease(named)),
+      unlease: (request) => onLease(request, (named) => store.unlease(named)),
     }),
   };
 }

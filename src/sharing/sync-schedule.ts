@@ -5,6 +5,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../async/background.ts";
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { noteProposal } from "./decisions.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
@@ -216,7 +217,8 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
   sharedState.timer?.cancel();
   if (client.closed) return;
   const { clock } = client.runtime;
-  sharedState.timer = clock.background(Math.max(leastMs, sharedState.dueAt - clock.now()), () => {
+  const delayMs = Math.max(leastMs, sharedState.dueAt - clock.now());
+  sharedState.timer = backgroundTimer(client.runtime, delayMs, () => {
     const now = clock.now();
     if (!isSyncDue(client, sharedState, now)) return schedule(client, sharedState);
     if (isLeftToCalls(client, sharedState, now)) {

@@ -9,6 +9,7 @@
  * @module
  */
 
+import { inBackground } from "../async/background.ts";
 import { admits, type CircuitEvent, stepCircuit } from "../health/rules/circuit-breaker.ts";
 import { isLeftToOthers, nextSyncAt, urgentSyncAt } from "./rules/reporting.ts";
 import { readSnapshot } from "./rules/codec.ts";
@@ -31,7 +32,11 @@ import { warn } from "../observability/warnings.ts";
 const OVERLOADED_MS = 10_000;
 
 /** Syncs once if the circuit breaker of the store allows it. Never rejects. */
-export async function sync(client: SharingClient, sharedState: SharedState): Promise<void> {
+export function sync(client: SharingClient, sharedState: SharedState): Promise<void> {
+  return inBackground(client.runtime, () => exchangeState(client, sharedState));
+}
+
+async function exchangeState(client: SharingClient, sharedState: SharedState): Promise<void> {
   const { clock, random } = client.runtime;
   const startedAt = clock.now();
   if (client.over || !admits(sharedState.circuit, startedAt, STORE_CIRCUIT)) return;

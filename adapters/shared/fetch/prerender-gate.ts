@@ -7,16 +7,10 @@
 
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Connector } from "../../../src/ports/connector.ts";
+import { renderStorage } from "../runtimes/next-render.ts";
 import { mayPrerender } from "../runtimes/prerender.ts";
 import { uncached } from "../web/uncached.ts";
 import { frameworkSignal } from "./framework-signal.ts";
-
-/** Next.js puts the `AsyncLocalStorage` of the current render on its `fetch`. */
-interface NextFetch {
-  __nextGetStaticStore?(): {
-    getStore(): { readonly cacheComponentsEnabled?: boolean } | undefined;
-  };
-}
 
 /** The `gate` of an HTTP connector, under Next.js. */
 export function prerenderGate(): Pick<Connector, "gate"> {
@@ -24,7 +18,7 @@ export function prerenderGate(): Pick<Connector, "gate"> {
 }
 
 function hasCacheComponents(): boolean {
-  return (fetch as NextFetch).__nextGetStaticStore?.().getStore()?.cacheComponentsEnabled === true;
+  return renderStorage()?.getStore()?.cacheComponentsEnabled === true;
 }
 
 /** Next.js treats this request like a statement's, but it needs no network. */

@@ -21,9 +21,14 @@ interface Globals {
   readonly Deno?: { readonly permissions?: { querySync?(what: object): { state: string } } };
 }
 
+/** What Vercel provides to the current request, or `undefined` outside one. */
+export function vercelContext(): VercelContext | undefined {
+  return (globalThis as Globals)[VERCEL_CONTEXT]?.get?.();
+}
+
 /** The current Vercel request, or `undefined` outside one. */
 export function vercelInvocation(): Invocation | undefined {
-  const context = (globalThis as Globals)[VERCEL_CONTEXT]?.get?.();
+  const context = vercelContext();
   if (typeof context?.waitUntil !== "function") return undefined;
   const leftMs = new Date(context.deadline ?? NaN).getTime() - epochMs();
   return {

@@ -13,6 +13,7 @@ import { asyncLocal, asyncLocalFault } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { bodyIn } from "./body-context.ts";
 import { processInstances } from "./instances.ts";
+import { outsideRequest } from "./outside-request.ts";
 import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
@@ -34,6 +35,7 @@ export const webRuntime: Runtime = {
   persistentIO: true,
   background: true,
   invocation: vercelInvocation,
+  outsideRequest,
   mayPrerender,
   freezes: isLambda,
   instances: processInstances,

@@ -13,6 +13,7 @@ import { print, warn } from "./print.ts";
 import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
 import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
+import { outsideRender } from "./next-render.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
 import { webRuntime } from "./web.ts";
@@ -75,6 +76,8 @@ const workerdRuntime: Omit<Runtime, "persistentIO"> = {
   print,
   warn,
   background: false,
+  // Work here needs its request, for I/O and often for bindings, and a snapshot may be refused in another request.
+  outsideRequest: outsideRender,
   signer: webSigner,
 };
 

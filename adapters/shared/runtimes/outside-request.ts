@@ -1,0 +1,66 @@
+/**
+ * Leaves the asynchronous context of a request: the render of Next.js, React's cache, the active span, and the
+ * application's own values of `AsyncLocalStorage`.
+ *
+ * No runtime has a function for that. The usual substitute is the context in which a module was loaded, but Next.js
+ * loads modules while it renders. So that context is emptied first, as far as the runtime allows.
+ *
+ * @module
+ */
+
+import type { AsyncLocal } from "../../../src/ports/runtime.ts";
+import { asyncLocalClass, builtinModule } from "./async-local.ts";
+import { outsideRender } from "./next-render.ts";
+import { vercelContext } from "./serverless.ts";
+
+type InContext = <T>(work: () => T) => T;
+
+interface AsyncHooks {
+  readonly AsyncResource: new (type: string) => {
+    readonly runInAsyncScope: InContext;
+    [copied: symbol]: unknown;
+  };
+}
+
+const inSameContext: InContext = (work) => work();
+
+/**
+ * On Node, a context with no value but `kept`. A new `AsyncResource` holds a copy of the context under symbols: since
+ * Node 24 as one map, and before that under one symbol for each storage. Without them the context stays as it is.
+ */
+function contextWithOnly(kept: object | undefined): InContext {
+  const Resource = builtinModule<AsyncHooks>("node:async_hooks")?.AsyncResource;
+  if (Resource === undefined) return inSameContext;
+  const resource = new Resource("holdfast");
+  let storageOfKept: AsyncLocal<unknown> | undefined;
+  for (const key of Object.getOwnPropertySymbols(resource)) {
+    if (key.description === "kResourceStore" && resource[key] !== kept) resource[key] = undefined;
+    if (key.description !== "context_frame") continue;
+    const frame = resource[key] as Partial<Map<AsyncLocal<unknown>, unknown>> | undefined;
+    frame?.forEach?.((value, storage) => {
+      if (kept !== undefined && value === kept) storageOfKept = storage;
+    });
+    resource[key] = undefined;
+  }
+  return (work) =>
+    resource.runInAsyncScope(() => storageOfKept ? storageOfKept.run(kept, work) : work());
+}
+
+function emptiedSnapshot(): InContext {
+  const snapshot = (): InContext => asyncLocalClass()?.snapshot?.() ?? inSameContext;
+  return contextWithOnly(undefined)(() => outsideRender(snapshot));
+}
+
+/** Runs a function in the context that loaded this module, without the values that could be removed from it. */
+export const inEmptyContext: InContext = /* @__PURE__ */ emptiedSnapshot();
+
+/**
+ * `Runtime.outsideRequest` where work outlives requests. Vercel's request context is never left: its `waitUntil` keeps
+ * the instance running for the work, and the application's functions get their OIDC token from it.
+ */
+export function outsideRequest<T>(work: () => T): T {
+  const request = vercelContext();
+  const inContext = request === undefined ? inEmptyContext : contextWithOnly(request);
+  const keepsRequest = request === undefined || inContext(vercelContext) !== undefined;
+  return keepsRequest ? inContext(() => outsideRender(work)) : outsideRender(work);
+}
