@@ -8,6 +8,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../async/background.ts";
 import { beginLadder, climb, noLadder } from "./rules/recovery-ladder.ts";
 import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
@@ -61,7 +62,11 @@ function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined)
   endpoint.recoveryTimer?.cancel();
   const delayMs = Math.max(0, endpoint.ladder.dueAt - clock.now());
   if (delayMs === Infinity || !background) return;
-  endpoint.recoveryTimer = clock.background(delayMs, () => takeDueStep(client, endpoint));
+  endpoint.recoveryTimer = backgroundTimer(
+    client.runtime,
+    delayMs,
+    () => takeDueStep(client, endpoint),
+  );
 }
 
 /** If a new client cannot be made, the old one stays, and the next step is due all the same. */

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { backgroundTimer } from "../../async/background.ts";
 import { wait } from "../../async/wait.ts";
 import { isBarred } from "../../model/role-event.ts";
 import { isInDoubt } from "../../topology/rules/lineage.ts";
@@ -91,7 +92,7 @@ export function planProbes(client: HealthClient): number {
   if (background && !client.closed && wakeAt < monitor.wakeAt) {
     monitor.timer?.cancel();
     monitor.wakeAt = wakeAt;
-    monitor.timer = clock.background(wakeAt - now, () => {
+    monitor.timer = backgroundTimer(client.runtime, wakeAt - now, () => {
       monitor.wakeAt = Infinity;
       void runDueProbes(client.scope, Math.max(wakeAt, clock.now()));
     });

@@ -7,6 +7,7 @@
  * @module
  */
 
+import { inBackground } from "../../async/background.ts";
 import { probed } from "../rules/load.ts";
 import { isAboutServer } from "../../outcomes/about-server.ts";
 import { isOtherRequestIo } from "../../outcomes/other-request-io.ts";
@@ -64,7 +65,22 @@ export interface ProbeRun {
  * Asks, within the probe's timeout for each check and the time that connecting takes. Never
  * rejects.
  */
-export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
+export function probeConnection(run: ProbeRun): Promise<ProbeResult> {
+  return isForCall(run) ? ask(run) : inBackground(run.scope.runtime, () => ask(run));
+}
+
+/** Whether a call may wait for the answer. */
+function isUrgent({ endpoint, how }: ProbeRun): boolean {
+  return !endpoint.member.said || endpoint.roleCheck.isWanted === true ||
+    (how === "full" && endpoint.measurementAskedAt !== undefined);
+}
+
+/** Whether it may need its caller's credentials. The client's own scope is that of the background tasks. */
+function isForCall(run: ProbeRun): boolean {
+  return isUrgent(run) && run.scope !== run.scope.client.scope;
+}
+
+async function ask(run: ProbeRun): Promise<ProbeResult> {
   const { scope, endpoint, how } = run;
   const { client } = scope;
   const limitMs = checkLimitMs(client, endpoint);
@@ -207,13 +223,10 @@ async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
   const { scope, endpoint, how } = run;
   const askedAt = bound.clock.now();
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
-  const isUrgent = !endpoint.member.said || endpoint.roleCheck.isWanted === true ||
-    (how === "full" && endpoint.measurementAskedAt !== undefined);
-  const asksRole = isUrgent && how === "full" ? "full" : isUrgent;
+  const asksRole = isUrgent(run) && how === "full" ? "full" : isUrgent(run);
   const onProgress = followLogin(scope.client, endpoint);
-  // The client's own scope is that of the background tasks.
-  const isForCall = isUrgent && scope !== scope.client.scope;
-  const opened = await borrowNew(scope, endpoint, { ...bound, asksRole, isForCall, onProgress });
+  const terms = { ...bound, asksRole, isForCall: isForCall(run), onProgress } as const;
+  const opened = await borrowNew(scope, endpoint, terms);
   noteConnect(scope.client, endpoint, askedAt);
   noteStage(scope.client, endpoint, "answering");
   return await askOver(run, bound, opened, askedAt);
