@@ -15,7 +15,7 @@ import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import { withinDeadline } from "../../shared/postgres/connecting/connect-deadline.ts";
 import { credentialsFailure } from "../../shared/postgres/protocol/failure.ts";
-import { asyncLocalClass } from "../../shared/runtimes/async-local.ts";
+import { inEmptyContext } from "../../shared/runtimes/outside-request.ts";
 import { frameworkSignal } from "../../shared/fetch/framework-signal.ts";
 import type { NeonTarget, Password } from "./options.ts";
 
@@ -32,9 +32,6 @@ export interface Secrets {
    */
   connectionString?: string;
 }
-
-/** Runs a function in the context that loaded this module. A timer keeps the context of the request that started it. */
-const outsideRequests = asyncLocalClass()?.snapshot?.() ?? (<T>(work: () => T): T => work());
 
 /** Returns credentials that all connections can share, or `undefined` if the password or the token is a function. */
 export function fixedSecrets({ password, authToken }: NeonTarget): Secrets | undefined {
@@ -64,7 +61,7 @@ export async function resolveSecrets(
 export function healthCheckSecrets(target: NeonTarget, options: ConnectOptions): Promise<Secrets> {
   const { authToken: given, password } = target;
   const authToken = typeof given === "function" && options.isForCall !== true
-    ? () => outsideRequests(given)
+    ? () => inEmptyContext(given)
     : given;
   return resolveSecrets({ ...target, authToken }, options).catch((lacking: Failure) => ({
     password: typeof password === "string" ? password : undefined,
