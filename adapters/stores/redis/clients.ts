@@ -5,6 +5,9 @@
  * @module
  */
 
+import { renderStorage } from "../../shared/runtimes/next-render.ts";
+import { pause } from "../../shared/web/wait.ts";
+
 /** Runs a Lua script: `EVAL script keys.length …keys …args`. Resolves with the script's result, a string. */
 export type EvalScript = (
   script: string,
@@ -51,9 +54,17 @@ export interface BunRedisClient {
 /** Adapts an `@upstash/redis` client. It uses HTTP, which suits Workers, Vercel's Edge runtime and Deno Deploy. */
 export function viaUpstash(client: UpstashClient): EvalScript {
   return withHmget(
-    (script, keys, args) => client.eval(script, [...keys], [...args]),
-    (key, fields) => callIfPresent(client, "hmget", key, ...fields),
+    (script, keys, args) => inOwnRequest(() => client.eval(script, [...keys], [...args])),
+    (key, fields) => inOwnRequest(async () => await callIfPresent(client, "hmget", key, ...fields)),
   );
+}
+
+/**
+ * Upstash's client sends all commands of one turn in one request, in the context of the first. Next.js would then not see
+ * a page's own command, and keep the page static, or would hold back the store's.
+ */
+function inOwnRequest(send: () => Promise<unknown>): Promise<unknown> {
+  return renderStorage() === undefined ? send() : pause(0).then(send);
 }
 
 /** Adapts an `ioredis` client or cluster client. */

@@ -39,6 +39,12 @@ const OVERLOADED =
 const QUOTA =
   /max (?:daily |monthly )?(?:requests?|bandwidth) limit exceeded|capacity quota exceeded/i;
 
+/**
+ * Upstash answers a rate-limited pipeline with status 200 and one error in place of the list of results. Its client, which
+ * sends every command in a pipeline, drops that error and throws a `TypeError`.
+ */
+const NO_RESULTS = /\.map is not a function/;
+
 /** Matches the errors that a client library or the server raises when the wrong `via…` adapter is used. */
 const WRONG_ADAPTER =
   /is not a function|iterable|must be of type|not an integer or out of range|arguments must be strings or integers/;
@@ -64,6 +70,13 @@ const ADVICE: Readonly<Record<string, string>> = {
 export function storeErrorOf(thrown: unknown): StoreError {
   const { message, codes } = readError(thrown);
   if (QUOTA.test(message)) return quotaError("redis");
+  if (NO_RESULTS.test(message)) {
+    return new StoreError(
+      "The redis store answered without results, as Upstash does while a database is rate-limited: check its usage and " +
+        "limits there. Nothing is shared until it is back.",
+      { overloaded: true },
+    );
+  }
   if (WRONG_ADAPTER.test(message)) {
     return new StoreError(
       `The redis store's client rejected the EVAL arguments: ${ADAPTER_HINT}`,

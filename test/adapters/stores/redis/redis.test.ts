@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { Redis as UpstashRedis } from "@upstash/redis";
 import { type Cluster, Redis as Ioredis } from "ioredis";
 import { createClient, type createCluster } from "redis";
@@ -212,6 +213,42 @@ describe.skipIf(missing !== undefined)("redisStore() in Redis", () => {
     }
     upstash.fail(undefined);
     expect((await store.sync(report(up("p")), terms())).endpoints.length).toBe(1);
+  });
+
+  test.each([
+    [true, "rate-limited: check its usage"],
+    [false, "it is overloaded"],
+  ])(
+    "Upstash's rate limit with status 200 is overload (pipelines: %s)",
+    async (enableAutoPipelining, advice) => {
+      const { url, token } = upstash;
+      const client = viaUpstash(new UpstashRedis({ url, token, enableAutoPipelining }));
+      const { store, report } = reporter(redisStore({ client, key: "shop" }));
+      upstash.fail({ status: 200, error: "Your database has been temporarily rate-limited" });
+      onTestFinished(() => upstash.fail(undefined));
+      for (
+        const send of [
+          () => store.sync(report(up("p")), terms()),
+          () => redisStore({ client, key: "shop" }).lease(LEASE),
+        ]
+      ) {
+        expect(await storeErrorOf(send())).toMatchObject({
+          message: expect.stringContaining(advice),
+          overloaded: true,
+        });
+      }
+    },
+  );
+
+  test("under Next.js, the store shares no request of Upstash's client with the application", async () => {
+    const client = new UpstashRedis({ url: upstash.url, token: upstash.token });
+    const store = redisStore({ client: viaUpstash(client), key: "own-request" });
+    const next = { __nextGetStaticStore: () => new AsyncLocalStorage() };
+    vi.stubGlobal("fetch", Object.assign(fetch.bind(undefined), next));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const before = upstash.commands();
+    await Promise.all([store.lease(LEASE), client.incr("views")]);
+    expect(upstash.commands() - before).toBe(2);
   });
 });
 
