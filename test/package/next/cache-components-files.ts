@@ -56,7 +56,10 @@ const SCENARIOS: Readonly<Record<string, readonly [client: string, calls: string
   ],
   "memory-store": ["connect([PRIMARY_URL, REPLICA_URL], { store: memoryStore() })", "read"],
   "upstash": [
-    "connect([PRIMARY_URL, REPLICA_URL], { store: redisStore({ client: upstash(), key: 'shop' }) })",
+    `connect([PRIMARY_URL, REPLICA_URL], {
+      store: redisStore({ client: upstash(), key: "shop" }),
+      sharing: { timeoutMs: 20_000 },
+    })`,
     "read",
   ],
   "pg": [
@@ -158,7 +161,6 @@ export const CACHE_COMPONENTS_FILES: Readonly<Record<string, string>> = {
     experimental: { agentUpgrade: false, prerenderEarlyExit: false },
   };`,
   "clients.js": `${CLIENTS}\nexport const scenarios = { ${ENTRIES.join(",\n")} };`,
-  "app/layout.jsx": "export default ({ children }) => <html><body>{children}</body></html>;",
   "app/unreachable/page.jsx": UNREACHABLE,
   "app/notes/[body]/page.jsx": STATIC_PARAMS,
   ...Object.fromEntries(SCENARIO_NAMES.map((name) => [`app/${name}/page.jsx`, pageOf(name)])),

@@ -1,5 +1,6 @@
 /** With `cacheComponents`, `next build` accepts a query under `<Suspense>`, with every connector and entry point. */
 
+import type { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connect as connectMysql } from "../../../adapters/connectors/planetscale/mod.ts";
 import { connect } from "../../../adapters/connectors/postgres/mod.ts";
@@ -8,6 +9,12 @@ import { whyNoMysql } from "../../adapters/connectors/planetscale/mysql.ts";
 import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
 import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { NextApplication, whyNoNext } from "./application.ts";
+import {
+  awaitAlertsAndIsolate,
+  CACHED_PAGE_FILES,
+  prerenderCachedPage,
+  startReceiver,
+} from "./background-work.ts";
 import { CACHE_COMPONENTS_FILES, SCENARIO_NAMES } from "./cache-components-files.ts";
 import { startStandIns, TO_STAND_INS } from "./stand-ins.ts";
 
@@ -34,6 +41,8 @@ describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => 
   const planetscale = planetscaleGround(SCHEMA);
   const resources = new AsyncDisposableStack();
   let app: NextApplication;
+  let redis: Redis;
+  let received: readonly string[];
   let url = "";
   beforeAll(async () => {
     const settings = { max_connections: "300" };
@@ -48,9 +57,10 @@ describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => 
 
     app = resources.use(new NextApplication());
     await app.install(["node_modules", "package.json"], [...PACKAGES, ...PG_PACKAGES]);
-    app.write(CACHE_COMPONENTS_FILES);
+    app.write({ ...CACHE_COMPONENTS_FILES, ...CACHED_PAGE_FILES });
     app.setVariables({ PRIMARY_URL, REPLICA_URL });
-    await startStandIns(resources, app, cluster, planetscale.double.url());
+    received = await startReceiver(resources, app);
+    redis = await startStandIns(resources, app, cluster, planetscale.double.url());
     await app.build(TO_STAND_INS);
 
     await using mysql = connectMysql(planetscale.double.url());
@@ -80,8 +90,12 @@ describe.skipIf(missing)(`Next.js with cacheComponents ${missing ?? ""}`, () => 
     expect(page.match(/(?<=<p>)[^<]*/g)).toEqual(Array(6).fill("failed in a request"));
   });
 
+  test("syncs and alerts go on after a first query in a prerender", async () => {
+    expect(await (await prerenderCachedPage(url)).text()).toContain("answer 42");
+    expect(await awaitAlertsAndIsolate("cached-page", { url, redis, received })).toBe(0);
+  });
+
   test("neither the build nor the server prints an error or a warning", () => {
-    // Next.js holds back the `fetch` of Upstash's client while it prerenders, and calls go on without the store.
-    expect(app.output).not.toMatch(/Error|holdfast: (?!the redis store)/);
+    expect(app.output).not.toMatch(/Error|holdfast: /);
   });
 });

@@ -1,4 +1,7 @@
-/** Edge routes and middleware under `next build` and `next start`, against the stand-ins for Neon, PlanetScale and Upstash. */
+/**
+ * Edge routes, middleware and a static page under `next build` and `next start`, without `cacheComponents`, against the
+ * stand-ins for Neon, PlanetScale and Upstash.
+ */
 
 import type { Redis } from "ioredis";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -8,6 +11,13 @@ import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
 import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { blocksIn } from "../docs/blocks.ts";
 import { NextApplication, whyNoNext } from "./application.ts";
+import {
+  awaitAlertsAndIsolate,
+  CACHED_EDGE_FILES,
+  CACHED_PAGE_FILES,
+  prerenderCachedPage,
+  startReceiver,
+} from "./background-work.ts";
 import { EDGE_FILES, HANDLERS } from "./edge-files.ts";
 import { startStandIns, TO_STAND_INS } from "./stand-ins.ts";
 
@@ -23,6 +33,7 @@ describe.skipIf(missing)(`the edge runtime of Next.js ${missing ?? ""}`, () => {
   const resources = new AsyncDisposableStack();
   let app: NextApplication;
   let redis: Redis;
+  let received: readonly string[];
   let url = "";
   beforeAll(async () => {
     const cluster = resources.use(
@@ -34,9 +45,11 @@ describe.skipIf(missing)(`the edge runtime of Next.js ${missing ?? ""}`, () => {
       ["node_modules", "package.json", "tsconfig.json"],
       ["@neondatabase/serverless", "@upstash/redis", "uncrypto", "drizzle-orm"],
     );
-    app.write(EDGE_FILES);
+    app.write({ ...EDGE_FILES, ...CACHED_PAGE_FILES, ...CACHED_EDGE_FILES });
+    app.setVariables({ PRIMARY_URL: cluster.primary.url() });
+    received = await startReceiver(resources, app);
     redis = await startStandIns(resources, app, cluster, planetscale.double.url());
-    await app.build();
+    await app.build(TO_STAND_INS);
     url = await app.start(TO_STAND_INS);
   }, 900_000);
   afterAll(() => resources.disposeAsync());
@@ -71,7 +84,20 @@ describe.skipIf(missing)(`the edge runtime of Next.js ${missing ?? ""}`, () => {
     });
   });
 
-  test("neither the build nor the server reports a Node.js API or an error", () => {
+  test("a page with the first query stays static, and syncs and alerts go on", async () => {
+    expect(app.output).toMatch(/○ \/cached-page\s/);
+    expect(await (await prerenderCachedPage(url)).text()).toContain("answer 42");
+    expect((await send("/cached-page")).headers.get("x-nextjs-cache")).toBe("HIT");
+    expect(await awaitAlertsAndIsolate("cached-page", { url, redis, received })).toBe(0);
+  });
+
+  test("an edge route that caches every fetch caches no sync and no alert", async () => {
+    expect(await awaitAlertsAndIsolate("cached-edge", { url, redis, received })).toBe(0);
+  });
+
+  test("neither the build nor the server reports a Node.js API, an error or a failed store", () => {
     expect(app.output).not.toMatch(/Node\.js (?:API|module)|Error/);
+    // On a busy machine the routes with default options may meet their timeout.
+    expect(app.output).not.toMatch(/store fails(?!.*within 500 ms)/);
   });
 });
