@@ -35,16 +35,17 @@ async function seenByOwnWork(
       return work(...args);
     };
   const store = memoryStore();
+  const noted = {
+    ...store,
+    sync: noting("sync", store.sync.bind(store)),
+    command: noting("command", store.command.bind(store)),
+    lease: noting("lease", store.lease.bind(store)),
+    unlease: noting("unlease", store.unlease.bind(store)),
+  };
   const db = serve(() =>
     createHoldfast({
       endpoints: [{ id: "a", role: "primary", connector: scripted() }],
-      store: {
-        ...store,
-        sync: noting("sync", store.sync.bind(store)),
-        command: noting("command", store.command.bind(store)),
-        lease: noting("lease", store.lease.bind(store)),
-        unlease: noting("unlease", store.unlease.bind(store)),
-      },
+      store: noted,
       sharing: { quietSyncMs: 100, busySyncMs: 100 },
       probe: { intervalMs: 500 },
       pool: { idleTimeoutMs: 50 },
@@ -126,7 +127,7 @@ test("the heartbeat of a listener has no value of the request", async () => {
     return Object.assign(connection, {
       onNotification: undefined,
       inspect: () => {
-        if (connection.onNotification) seen.push(request.getStore());
+        if (Reflect.get(connection, "onNotification")) seen.push(request.getStore());
         return inspect();
       },
     });
