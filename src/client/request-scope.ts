@@ -7,6 +7,7 @@
 
 import { UsageError } from "../errors.ts";
 import type { Subscriptions } from "../listening/subscriptions.ts";
+import type { Connector } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "../pool/pool.ts";
 import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.ts";
@@ -143,8 +144,10 @@ export class RequestScope implements IoScope {
       [...this.#pools.values()].some(({ permits }) => permits.inUse + permits.waiting > 0);
   }
 
-  /** The calls of a Durable Object make a session each, and must not wait for the connections of one. */
-  #maxOf({ serviceTimes }: EndpointState): number {
+  #maxOf({ serviceTimes, connector }: EndpointState): number {
+    // A fetch has no login that a shared connection would save.
+    if (usesFetch(connector)) return serviceTimes.limits.max;
+    // The calls of a Durable Object make a session each, and must not wait for the connections of one.
     const sessions = Math.max(1, this.#sessionCount);
     return Math.min(MAX_CONNECTIONS_PER_ENDPOINT * sessions, serviceTimes.limits.max);
   }
@@ -189,6 +192,10 @@ export async function inOwnScope<T>(
     await Promise.all(kept);
     await scope.close();
   }
+}
+
+function usesFetch({ transport, hasPoolObject }: Connector): boolean {
+  return transport === "http" && hasPoolObject !== true;
 }
 
 function requestCheck({ here }: Runtime): () => boolean {

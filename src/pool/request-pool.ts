@@ -15,7 +15,7 @@ import type { PoolEndpoint, WaitUntil } from "./state.ts";
 
 /**
  * The most connections for each session of a request to one endpoint, beside the pinned ones: postgres.js opens as many
- * on Workers (3.4.8, commit 94b7170).
+ * on Workers (3.4.8, commit 94b7170). It saves logins, and so does not apply to fetches.
  * Cloudflare limits only pending connects, and queues those beyond six itself
  * (developers.cloudflare.com/workers/platform/limits, "simultaneous open connections").
  */

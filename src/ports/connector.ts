@@ -432,6 +432,8 @@ export interface Connector {
   readonly dialect: Dialect;
   /** `http`: a connection serves one call, whose statements run in the asynchronous context of their caller. */
   readonly transport: "http" | "socket";
+  /** @internal Its calls go by RPC to a pool object, whose few connections all requests share. */
+  readonly hasPoolObject?: boolean;
   /** @internal `pass` is pending while a framework would hold back the caller's request. A failure ends the attempt. */
   readonly gate?: { isNeeded(): boolean; readonly pass: () => Promise<Failure | undefined> };
   /** Whether a connection supports transactions over several statements. */

@@ -88,6 +88,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     name: "pooled",
     dialect: connector?.dialect,
     transport: "http",
+    hasPoolObject: true,
     transactions: true,
     appliesSettings: connector?.appliesSettings === true,
     types: connector?.types,
