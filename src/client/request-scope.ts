@@ -19,8 +19,13 @@ import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import { handleHandshake, isAlive } from "../health/probes/requests.ts";
 
-/** How often `settle()` looks whether the calls have ended (our choice). */
+/** How often the scope looks whether calls have ended (our choice). */
 const POLL_MS = 5;
+/**
+ * Cloudflare queues a request's fetches while so many wait for their response
+ * (developers.cloudflare.com/workers/platform/limits, "simultaneous open connections").
+ */
+const MAX_PENDING_FETCHES = 6;
 
 /** Where a request's scope can be found again. */
 export interface ScopeList {
@@ -95,6 +100,12 @@ export class RequestScope implements IoScope {
     this.keep(inOwnScope(this.client, (scope) => work(scope as this)));
   }
 
+  awaitFetchQueue(since: number): Promise<boolean> | undefined {
+    // New calls of a Durable Object can keep the queue full for ever.
+    const limitAt = since + this.client.settings.execution.timeout.queryMs;
+    return this.#queuesFetches ? this.#pollFetchQueue(limitAt) : undefined;
+  }
+
   /** Counts a session among its users. */
   join(session: object): void {
     if (this.#sessions.has(session)) return;
@@ -142,6 +153,26 @@ export class RequestScope implements IoScope {
   get #isBusy(): boolean {
     return this.cancels.size > 0 ||
       [...this.#pools.values()].some(({ permits }) => permits.inUse + permits.waiting > 0);
+  }
+
+  async #pollFetchQueue(limitAt: number): Promise<boolean> {
+    while (!this.over && this.runtime.clock.now() < limitAt) {
+      await wait(this, undefined, POLL_MS);
+      if (!this.#queuesFetches) return true;
+    }
+    return false;
+  }
+
+  /** A pinned connection does not count: it may be idle, or be an open WebSocket. */
+  get #queuesFetches(): boolean {
+    let pending = 0;
+    for (const [{ connector }, { leases }] of this.#pools) {
+      if (!usesFetch(connector)) continue;
+      for (const { holder } of leases) {
+        if (holder?.operation && !holder.operation.pinnedConnection) pending++;
+      }
+    }
+    return pending >= MAX_PENDING_FETCHES;
   }
 
   #maxOf({ serviceTimes, connector }: EndpointState): number {

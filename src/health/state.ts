@@ -304,6 +304,11 @@ export interface HealthScope extends TopologyScope {
   poolOf(endpoint: HealthEndpoint): Pool;
   /** Runs work that goes on after the request has closed its connections. The work never rejects. */
   detach(work: (scope: this) => Promise<void>): void;
+  /**
+   * Waits while the platform queues the request's fetches, for at most a call's timeout from `since`, and resolves to
+   * whether that has ended. `undefined`: it queues none.
+   */
+  awaitFetchQueue?(since: number): Promise<boolean> | undefined;
 }
 
 /** A call under way, as far as this folder and those below know it. */

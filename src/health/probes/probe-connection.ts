@@ -90,6 +90,9 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     // The endpoint was not asked because this process, or this request, has no connection left.
     const isOwnLimit = kind === "exhausted" && blamed === "client";
     if (isOtherRequestIo(failure) || isOwnLimit) return NO_NEWS;
+    // The question may never have left the request, behind its slow statements.
+    const queued = failure.code === "SILENT" ? scope.awaitFetchQueue?.(run.startedAt) : undefined;
+    if (queued && await queued) return await probeConnection(run);
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
     const open = await askInUse(run, bound, failure, kind === "overloaded");
