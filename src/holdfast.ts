@@ -179,7 +179,7 @@ export class Holdfast implements AsyncDisposable {
     return this.current().transaction(work as never, options); // the session has the same overloads
   }
 
-  /** Runs 1 to 1,000 statements in one transaction, and returns their results in order. All are committed, or none. */
+  /** Runs up to 250,000 statements in one transaction, and returns their results in order. All are committed, or none. */
   batch<List extends BatchStatements | []>(
     statements: List,
     options?: BatchOptions,

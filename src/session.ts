@@ -203,7 +203,7 @@ export class Session implements AsyncDisposable {
    * endpoint, they are sent in one request; with `holdfast/postgres` in one or two round trips. A batch is retried as a
    * single statement is.
    *
-   * @param statements 1 to 1,000 statements
+   * @param statements up to 250,000 statements; an empty list sends nothing
    * @returns the result of each statement, in order
    * @throws a {@link HoldfastError}, whose `statement` is the index of the failed statement (from 0) if known
    */
@@ -232,7 +232,7 @@ export class Session implements AsyncDisposable {
     const texts = readBatch(this.#owner, own);
     startBackgroundTasks(this.#client);
     const batch = sendBatch(this.#scope(), this.#has, texts, batchCall(call, options));
-    return await (call.readOnly || this.#bookmarks === undefined
+    return await (call.readOnly || texts.length === 0 || this.#bookmarks === undefined
       ? batch
       : this.#reads.noting(batch));
   }

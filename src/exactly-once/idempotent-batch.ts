@@ -9,8 +9,8 @@ import type { Token } from "../model/token.ts";
 import { COUNTS, type Marked } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
-import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/batch.ts";
-import { runsSteps } from "../transactions/steps.ts";
+import { type BatchCall, checkBatch, indexed, runBatch, runEach } from "../transactions/batch.ts";
+import { MAX_STEPS, runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
 import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import {
@@ -26,6 +26,12 @@ import { type GivenStatement } from "./rules/fingerprint-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
 import { RAW } from "../pool/send.ts";
+
+/**
+ * So many statements take one round trip with BEGIN, the key, their counts and COMMIT. More would save none, and the server
+ * copies all counts for each statement.
+ */
+const MAX_COUNTED = MAX_STEPS - 4;
 
 /** A statement whose whole result is a number of rows, which the server can count. */
 interface Countable {
@@ -44,9 +50,11 @@ export async function runBatchOnce(
   { token, ...call }: BatchCall & { readonly token: Token },
 ): Promise<Result[]> {
   const { client } = scope;
+  const isDrawn = token.kind === "drawn";
+  if (isDrawn && texts.length === 0) return await runBatch(scope, texts, call);
   checkBatch(client, texts);
   // What is stored with a caller's own key is read by other processes, in the form that `keepResult` gives it.
-  if (token.kind === "drawn" && call.onResult === undefined && runsSteps(scope)) {
+  if (isDrawn && texts.length <= MAX_COUNTED && call.onResult === undefined && runsSteps(scope)) {
     const countable = texts.flatMap(({ text, params }): Countable[] => {
       const plan = planFor(client.plans, text, client.dialect);
       const marked = markedOf(client, plan);

@@ -39,11 +39,8 @@ export type BatchResults<List extends BatchStatements> = [DeclaredRow<List[numbe
       : Result<DeclaredRow<List[At]>>;
   };
 
-/**
- * More statements than this are a bulk load, for which `insert … select from unnest(…)` or `COPY` are better
- * (our choice).
- */
-export const MAX_STATEMENTS = 1_000;
+/** A batch is held in memory with its results, which take some hundred megabytes at this length (our choice). */
+export const MAX_STATEMENTS = 250_000;
 
 /** Reads the statements of a batch. Throws an `OptionError`. */
 export function readBatch(
@@ -51,9 +48,9 @@ export function readBatch(
   statements: BatchStatements,
 ): GivenStatement[] {
   const isList = Array.isArray(statements);
-  if (!isList || statements.length === 0 || statements.length > MAX_STATEMENTS) {
+  if (!isList || statements.length > MAX_STATEMENTS) {
     const value = isList ? show(statements) : kindOf(statements);
-    const allowed = `a list of 1 to ${MAX_STATEMENTS} statements`;
+    const allowed = `a list of at most ${MAX_STATEMENTS} statements (for more rows use sql.insert)`;
     throw new OptionError([{ path: "statements", value, allowed }]);
   }
   return statements.map((one: BatchStatement) =>

@@ -43,6 +43,8 @@ export async function runBatch(
   call: BatchCall,
 ): Promise<Result[]> {
   const { client } = scope;
+  // A signal that has fired is refused below, as for any list.
+  if (texts.length === 0 && call.signal?.aborted !== true) return [];
   const statements = checkBatch(client, texts);
   const writes = statements.some(({ classification: { intent, feared } }) =>
     intent !== "read" && intent !== "session" && feared !== true

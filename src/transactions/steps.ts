@@ -29,7 +29,7 @@ import { toError } from "../call/to-error.ts";
 import { missingConfirmation } from "../call/selection/confirm-primary.ts";
 import { awaitFacts } from "../call/selection/await-facts.ts";
 
-/** The most steps of one attempt: the largest batch fits, with BEGIN, its key and COMMIT (our choice). */
+/** The most steps of one attempt: a batch of 1,000 statements fits, with BEGIN, its key and COMMIT (our choice). */
 export const MAX_STEPS = 1_024;
 
 /** The results of the first steps, and the caller's error for the one that failed. */

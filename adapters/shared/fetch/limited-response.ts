@@ -14,7 +14,7 @@ import {
 } from "../../../src/model/result-limit.ts";
 
 const QUOTE = 34, COMMA = 44, BRACKET = 91, BACKSLASH = 92;
-/** Each row has one array. These are for the others, such as the rows and fields of a batch's 1,000 statements. */
+/** Each row has one array. These are for the others, such as the rows and fields of the HTTP API's 1,000 statements. */
 const SPARE_ARRAYS = 10_000;
 /** What each value counts beside its text: its place in an array. */
 const BYTES_PER_VALUE = 8;

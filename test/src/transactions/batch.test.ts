@@ -112,11 +112,38 @@ describe("batch() on a connector that sends statements one by one", () => {
   });
 });
 
+describe("an empty list", () => {
+  test.each([{}, { readOnly: true }, { exactlyOnce: true }])(
+    "has no results, and opens no connection, with %j",
+    async (options) => {
+      const s = soloStage();
+      expect(await s.db.batch([], options)).toEqual([]);
+      expect(await s.db.transaction([], options)).toEqual([]);
+      expect(s.a.connects).toBe(0);
+    },
+  );
+
+  test("is no write that a session's reads would have to follow", async () => {
+    const s = stage({ readPreference: "secondary" });
+    const session = s.db.session();
+    await session.batch([]);
+    expect((await s.clock.runUntil(session.query("select 1"))).servedBy).not.toBe("a");
+  });
+
+  test("is refused as any list: for a wrong option, a fired signal and a closed client", async () => {
+    const s = soloStage();
+    expect(await caught(s.db.batch([], { timeoutMs: -1 }))).toMatchObject({ code: "OPTION" });
+    const signal = AbortSignal.abort();
+    expect(await caught(s.db.batch([], { signal }))).toMatchObject({ code: "ABORTED" });
+    await s.clock.runUntil(s.db.close());
+    expect(await caught(s.db.batch([]))).toMatchObject({ code: "CLOSED" });
+  });
+});
+
 describe("batch() rejects before sending", () => {
   test.each<readonly [string, unknown, object]>([
     ["a string instead of a list", "select 1", { code: "OPTION" }],
-    ["an empty list", [], { code: "OPTION" }],
-    ["1,001 statements", Array(1_001).fill("select 1"), { code: "OPTION" }],
+    ["250,001 statements", Array(250_001).fill("select 1"), { code: "OPTION" }],
     ["an element that is not a statement", ["select 1", 7], { code: "OPTION" }],
     ["parameters that are not a list", [{ text: "select ?", params: 7 }], { code: "OPTION" }],
     ["a missing parameter", ["select 1", "select ?"], { code: "PARAMETER", statement: 1 }],

@@ -26,7 +26,9 @@ const statement = z.object({
   arrayMode: z.boolean().optional(),
 });
 const schema: z.ZodType<SqlBody> = exact<SqlBody>(
-  z.union([z.object({ queries: z.array(statement).max(1_000) }), statement])
+  z.union([z.object({ queries: z.array(statement).max(1_000) }), statement], {
+    error: "expected { query, params }, or { queries } with up to 1,000 of them",
+  })
     .openapi("SqlBody", {
       example: { query: "select name from users where id = $1", params: ["1"] },
     }),

@@ -147,6 +147,16 @@ describe.skipIf(missing)(`calls through remote() and the HTTP API ${missing ?? "
     expect(await count()).toBe(1);
   });
 
+  test("a batch may be empty, and has at most the HTTP API's 1,000 statements", async () => {
+    const inserts = (length: number) =>
+      Array.from({ length }, (_, n) => ({ text: "insert into note values ($1)", params: [`${n}`] }));
+    expect(await near.batch([])).toEqual([]);
+    expect(await errorOf(near.batch(inserts(1_001))))
+      .toMatchObject({ executed: "no", message: expect.stringMatching(/statements.*1000/) });
+    expect(await count()).toBe(0);
+    expect(await near.batch(inserts(1_000))).toHaveLength(1_000);
+  });
+
   test("a write whose result is too large fails with executed: yes", async () => {
     const text = "insert into note select n::text from generate_series(1, 100001) n returning word";
     expect(await errorOf(near.query(text))).toMatchObject({ code: "QUERY", executed: "yes" });

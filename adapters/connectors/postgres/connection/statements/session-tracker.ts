@@ -36,6 +36,8 @@ export class SessionTracker {
   /** The cache key of the settings under which the next statement is parsed. */
   key = "";
   #settings = DEFAULTS;
+  /** `#settings`, if the statements in flight succeed. */
+  #assumed = DEFAULTS;
   /** The statements in flight that change the session. */
   #sent: TextExecution[] = [];
   /** A text with changes was sent, and its transaction has not ended yet. */
@@ -66,8 +68,7 @@ export class SessionTracker {
     if (!own || own.length === 0) return this.key;
     // Include the names of the settings that statements have changed. A RESET overrides a value in `settings`, but does
     // not show in `key`.
-    const { current } = this.#sent.reduce(afterRun, this.#settings);
-    return JSON.stringify([own, Object.keys(current), this.key]);
+    return JSON.stringify([own, Object.keys(this.#assumed.current), this.key]);
   }
 
   /** Records a sent statement as if it had succeeded: after a failure, the server skips the rest of the request. */
@@ -78,9 +79,10 @@ export class SessionTracker {
   ): void {
     if (changes.length === 0) return;
     const unique = randomUuid();
-    this.#sent.push({ changes, params: [...params], isInTransaction, hasFailed: false, unique });
+    const run = { changes, params: [...params], isInTransaction, hasFailed: false, unique };
+    this.#sent.push(run);
     this.#isWatching = true;
-    this.#assume(this.#sent.reduce(afterRun, this.#settings));
+    this.#assume(afterRun(this.#assumed, run));
     if (!changes.some(({ kind }) => kind === "ddl")) return;
     this.#hasDdl = true;
     schemaChanged();
@@ -106,6 +108,7 @@ export class SessionTracker {
   }
 
   #assume(settings: ParseSettings): void {
+    this.#assumed = settings;
     this.key = keyOf(settings);
     this.#currentPlans = settings.current[PLAN_SETTINGS];
   }

@@ -182,6 +182,14 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
       expect(await sql`select 1 from things where name = 'once'`).toEqual([]);
     });
 
+    test("a transaction has 0 to 1,000 statements", async () => {
+      const sql = viaHoldfast();
+      const run = (length: number) =>
+        sql.transaction(Array.from({ length }, () => sql`delete from things where false`));
+      expect(await run(0)).toEqual([]);
+      await expect(run(1_001)).rejects.toThrow("up to 1,000");
+    });
+
     test("Drizzle writes and reads every kind of column", async () => {
       const db = drizzle({ client: viaHoldfast() });
       const row = {
