@@ -19,13 +19,13 @@ import {
   UnreplicatedWriteError,
   UsageError,
 } from "../errors.ts";
-import { type Failure, REQUEST_LIMIT, type ServerReport } from "../model/failure.ts";
+import type { Failure, ServerReport } from "../model/failure.ts";
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import { columnCaseAdvice } from "../outcomes/column-advice.ts";
 import { listAdvice } from "../outcomes/list-advice.ts";
-import { poolerRefusal } from "../outcomes/pooler.ts";
+import { fullPoolAdvice } from "../outcomes/full-pool-advice.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import { atAddress } from "../outcomes/address.ts";
@@ -197,16 +197,15 @@ function errorOfKind(
   );
   const { client } = operation.scope;
   const wait = client.hooks.describeWait(client, operation);
-  return new UnavailableError(worded(text + wait) + passedOver(client), facts);
+  const advice = fullPoolAdvice(last.failure);
+  return new UnavailableError(worded(text + wait + advice) + passedOver(client), facts);
 }
 
 function exhaustedMessage({ failure, earlier, message }: LastAttempt): string {
   const text = `${message.replace(/\.$/, "")}; the statement did not run`;
-  if (failure && poolerRefusal(failure) === "quota") {
-    return `${text}. Hyperdrive's daily quota of queries is used up: wait until it renews, or upgrade the plan`;
-  }
-  const isOwnPool = !earlier && failure?.code !== REQUEST_LIMIT;
-  return isOwnPool ? `${text}. Allow more connections (pool.max), or send less at once` : text;
+  const refusal = failure ?? earlier;
+  if (refusal) return text + fullPoolAdvice(refusal);
+  return `${text}. Allow more connections (pool.max), or send less at once`;
 }
 
 function deadlineMessage(

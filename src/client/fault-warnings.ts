@@ -6,7 +6,7 @@
  */
 
 import { hasStopped } from "../health/rules/replication-lag.ts";
-import { failureOf, isLoginError, refusalOf } from "../health/unavailable-reason.ts";
+import { codeOf, failureOf, isLoginError, lastErrorOf, refusalOf } from "../health/unavailable-reason.ts";
 import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
@@ -22,6 +22,7 @@ type Fault =
   | typeof DOWN
   | typeof STOPPED
   | "refuses logins"
+  | "is overloaded"
   | "is a second primary, so writes are refused"
   | `is ${ObservedRole}, and gets no calls`;
 
@@ -71,9 +72,12 @@ function faultOf(
   const { health, circuit, member, lastError } = endpoint;
   if (isLoginError(lastError)) return ["refuses logins", refusalOf(lastError)];
   const isOpen = circuit.phase === "open" && !circuit.isTold;
-  if (health.state === "down" || isOpen || hasOnlyFailed(endpoint)) {
-    return [DOWN, failureOf(endpoint)];
-  }
+  const isOut = health.state === "down" || isOpen;
+  const error = lastErrorOf(endpoint);
+  // A server that says it is full has answered.
+  const isFull = error?.kind === "overloaded";
+  if (isFull && isOut) return ["is overloaded", `it refuses calls (${codeOf(error) ?? error.kind})`];
+  if (!isFull && (isOut || hasOnlyFailed(endpoint))) return [DOWN, failureOf(endpoint)];
   if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
     return ["is a second primary, so writes are refused"];
   }

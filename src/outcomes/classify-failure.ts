@@ -58,7 +58,7 @@ const FULL_CODES: ReadonlySet<string> = new Set(["53300", "1040", "1203", "1226"
  * Whether the server refused a login because all its connections are in use. It is healthy, and has room again
  * as soon as another client disconnects. A statement that was sent before may have run.
  */
-function isFull(failure: Failure): boolean {
+export function isFull(failure: Failure): boolean {
   const { origin, phase, code = "" } = failure;
   return origin === "server" && phase === "connecting" &&
     (FULL_CODES.has(code) || poolerRefusal(failure) === "full");

@@ -9,7 +9,7 @@ import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 import { byWord } from "../statement/word-table.ts";
-import { isDemoted, isOfStatement, vitessOutcomes } from "./vitess.ts";
+import { isDemoted, isOfStatement, isTransactionPoolFull, vitessOutcomes } from "./vitess.ts";
 import {
   CANCELLED,
   CONFLICT,
@@ -36,6 +36,7 @@ export function judgeMysql(failure: Failure): Outcome {
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
   // Vitess limits the writers that wait for one row.
   if (/^[^']*hot row protection/.test(failure.message)) return LACKS_RESOURCE;
+  if (isTransactionPoolFull(failure)) return LACKS_RESOURCE;
   if (known) return known;
   // A plain error leaves the connection open. An unknown one with a closed connection is a disconnect.
   return failure.connection === "broken" || code === undefined ? DISCONNECTED : STATEMENT;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Failure } from "../model/failure.ts";
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
 import { byWord } from "../statement/word-table.ts";
@@ -49,6 +50,11 @@ export function isReparent(code = ""): boolean {
  */
 export function isDemoted(code: string | undefined, message: string): boolean {
   return code === "1290" && /\.primary: vttablet: .*read[-_]only/.test(message);
+}
+
+/** Whether a tablet had no connection for a transaction or a write (tx_pool.go). Its reads have another pool. */
+export function isTransactionPoolFull({ code, message }: Failure): boolean {
+  return code === "RESOURCE_EXHAUSTED" && /^[^']*transaction pool connection limit/.test(message);
 }
 
 /**

@@ -3,7 +3,8 @@
  * holds nothing: under READ COMMITTED each read has a snapshot of its own, and settings and savepoints can be made again.
  * Before any other statement it waits as a write does, and begins again on the server that takes writes.
  *
- * Vitess answers BEGIN without a primary, so there the first statement meets a reparent. It waits in the same way.
+ * Vitess answers BEGIN without a primary, so there the first statement meets a reparent. It waits in the same way. That
+ * statement is also the one that meets a full transaction pool, and is then retried as a single statement is.
  *
  * @module
  */
@@ -21,6 +22,7 @@ import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { runOne } from "./steps.ts";
+import { pauseIfOverloaded, type Retries } from "./overloaded-start.ts";
 import { isPureRead } from "../statement/classify.ts";
 
 const SETUP =
@@ -52,10 +54,14 @@ export class MovableTransaction {
   canMove = true;
   readonly #holder: ConnectionHolder;
   readonly #setup: InsideCall[] = [];
+  readonly #retries: Retries;
   #keepsSnapshot: boolean | undefined;
 
-  constructor(holder: ConnectionHolder) {
+  /** @param isRunAgain the whole transaction has further attempts, so its first statement needs none of its own */
+  constructor(holder: ConnectionHolder, isRunAgain = false) {
     this.#holder = holder;
+    const { maxAttempts } = holder.client.settings.execution.retry;
+    this.#retries = { attempt: 1, maxAttempts: isRunAgain ? 1 : maxAttempts, delayMs: 0 };
   }
 
   /** Runs a statement by `send`, and again after a refusal. `errorIn` finds a failure that `send` does not throw. */
@@ -75,7 +81,11 @@ export class MovableTransaction {
       const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
       if (error === undefined && this.noteSetup(call)) return await sent;
       if (statements !== 1 || intent === "transaction" && !SETUP.test(call.text)) return await sent;
-      if (isVitess && this.#awaitsPrimary(error)) await this.#move(leftMs);
+      const pause = isVitess
+        ? pauseIfOverloaded(holder, this.#retries, { call, error, leftMs })
+        : undefined;
+      if (pause) await pause;
+      if (pause || isVitess && this.#awaitsPrimary(error)) await this.#move(leftMs);
       else if (!isVitess && isHoldfastError(error) && error.kind === "readOnly") break;
       else {
         this.canMove = !isVitess;

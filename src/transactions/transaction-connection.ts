@@ -171,7 +171,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   /** After BEGIN. Returns whether the transaction may have to move. */
   #noteBegun(): boolean {
     if (!mayHaveToMove(this)) return false;
-    this.#movable ??= new MovableTransaction(this);
+    this.#movable ??= new MovableTransaction(this, this.terms.breaks !== undefined);
     return true;
   }
 

@@ -20,6 +20,7 @@ import {
   ofTablet,
   REFUSALS,
   STATEMENT_ERRORS,
+  TRANSACTION_POOL_FULL,
 } from "./vttablet.ts";
 
 const missing = whyNoMysql();
@@ -220,11 +221,81 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
     );
   });
 
+  describe("a full transaction pool", () => {
+    const FULL = vitessError(TRANSACTION_POOL_FULL, /^insert into t /);
+
+    test.each(WRITES)("%s is retried, and committed once", async (_, write) => {
+      ground.double.fault({ ...FULL, times: 2 });
+      await write(db);
+      expect(await kept()).toEqual([1]);
+    });
+
+    test.each(TRANSACTIONS)("%s: the retried statement is in the transaction", async (_, begin) => {
+      ground.double.fault({ ...FULL, times: 1 });
+      await expect(begin(db, async (run) => {
+        await run(INSERT);
+        throw new Error("undo it");
+      })).rejects.toThrow("undo it");
+      expect(await kept()).toEqual([]);
+    });
+
+    test.each(WRITES.filter(([name]) => !/key|on a reserved/.test(name)))(
+      "%s fails after three attempts",
+      async (_, write) => {
+        ground.double.fault(FULL);
+        await expect(write(db)).rejects.toThrow(/pool connection limit|Failed query/);
+        expect(sent(INSERT)).toBe(3);
+      },
+    );
+
+    test("a later statement is not retried", async () => {
+      ground.double.fault({ ...FULL, times: 1 });
+      await expect(db.transaction(async (tx) => {
+        await tx.query("select n from t");
+        await tx.query(INSERT);
+      })).rejects.toMatchObject({ kind: "overloaded", executed: "no" });
+      expect(sent(INSERT)).toBe(1);
+    });
+
+    test("a first statement that fails for another limit is not retried", async () => {
+      ground.double.fault(vitessError(ofMysql(1021, "Disk full"), /^insert/));
+      await expect(db.transaction((tx) => tx.query(INSERT))).rejects.toThrow("Disk full");
+      expect(sent(INSERT)).toBe(1);
+    });
+
+    test("a schema change is not retried, because other shards may have made it", async () => {
+      ground.double.fault(vitessError(TRANSACTION_POOL_FULL, /^drop/));
+      const drop = "drop table if exists other";
+      await expect(db.transaction((tx) => tx.query(drop))).rejects.toThrow("pool connection limit");
+      expect(sent(drop)).toBe(1);
+    });
+
+    test("the signal ends the pause before the retry", async () => {
+      await using slow = connect(ground.double.url(), {
+        execution: { retry: { type: "fixed", intervalMs: 20_000, maxAttempts: 3 } },
+      });
+      const stop = new AbortController();
+      slow.on("retry", () => stop.abort());
+      ground.double.fault(FULL);
+      await using connection = await slow.reserve();
+      await connection.query("begin");
+      await expect(connection.query(INSERT, [], { signal: stop.signal })).rejects
+        .toMatchObject({ code: "ABORTED", executed: "no" });
+      expect(sent(INSERT)).toBe(1);
+    });
+
+    test("reads go on, and the endpoint stays alive", async () => {
+      ground.double.fault(FULL);
+      await Promise.allSettled(Array.from({ length: 10 }, () => db.query(INSERT)));
+      expect(db.stats().endpoints[0]).toMatchObject({ circuit: "closed", health: "alive" });
+      expect((await db.query("select n from t")).attempts).toBe(1);
+    });
+  });
+
   describe("a rollback by Vitess", () => {
     describe.each([
       ["a limit", STATEMENT_ERRORS.sortMemory],
-      // planetscale.com/docs/vitess/troubleshooting/errors
-      ["a full pool", ofTablet("ResourceExhausted", "transaction pool connection limit exceeded")],
+      ["a full pool", TRANSACTION_POOL_FULL],
     ])("after %s", (_cause, message) => {
       test.each(TRANSACTIONS)(
         "%s: nothing is committed although the errors are caught",

@@ -68,6 +68,12 @@ export const TRANSACTION_KILLED: string = ofTablet(
   "transaction 1700000000000001: ended at 2026-01-01 00:00:00.000 UTC (exceeded timeout: 20s) (CallerID: app)",
 );
 
+/** A tablet has found no connection for BEGIN (`createConn` in vttablet/tabletserver/tx_pool.go). */
+export const TRANSACTION_POOL_FULL: string = ofTablet(
+  "ResourceExhausted",
+  "transaction pool connection limit exceeded",
+);
+
 /** Messages by name. Tests use those in `Name` one by one. */
 type Messages<Name extends string> = Readonly<Record<Name, string> & Record<string, string>>;
 
