@@ -11,9 +11,11 @@ const USAGE =
 Runs the connector's contract and tries the stand-ins' assumptions, in tables of its own that it removes.
 It needs a role that may create tables. An argument selects one connector.
 
-  HOLDFAST_HOSTED_URL      postgres://user:password@host/database for Neon or any other PostgreSQL,
-                           mysql://user:password@host/database for PlanetScale
-  HOLDFAST_HOSTED_SQL_URL  only for a Neon proxy of your own: the connector's option sqlUrl
+  HOLDFAST_HOSTED_URL              postgres://user:password@host/database for Neon or any other PostgreSQL,
+                                   mysql://user:password@host/database for PlanetScale
+  HOLDFAST_HOSTED_REPLICA_URL      optional: a replica of it, to try lag and reads with a cookie
+  HOLDFAST_HOSTED_SQL_URL          only for a Neon proxy of your own: the connector's option sqlUrl
+  HOLDFAST_HOSTED_REPLICA_SQL_URL  the same for the replica
 
 DATABASE_URL and libpq's variables, such as PGHOST, are ignored.`;
 

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { READER } from "../../adapters/connectors/planetscale/double.ts";
 import { vitessError } from "../../adapters/connectors/planetscale/faults.ts";
 import { planetscaleGround } from "../../adapters/connectors/planetscale/ground.ts";
 import { APP, IS_MYSQL } from "../../adapters/connectors/planetscale/mysql.ts";
@@ -26,11 +27,14 @@ describe.skipIf(missing)(`test:hosted on PlanetScale's stand-in ${missing ?? ""}
   });
 
   test("passes, and never names the user's table", async () => {
-    const ended = await start({ HOLDFAST_HOSTED_URL: ground.double.url() }).ended;
+    const ended = await start({
+      HOLDFAST_HOSTED_URL: ground.double.url(),
+      HOLDFAST_HOSTED_REPLICA_URL: ground.double.url(READER),
+    }).ended;
     expect(ended.failed, `${ended.output}`).toEqual([]);
     expect(ended).toMatchObject({
       code: 0,
-      rows: [expect.stringContaining("`holdfast/planetscale`")],
+      rows: [expect.stringMatching(/`holdfast\/planetscale`.*Replica: 3 passed, 2 not tried/)],
     });
     expect(ground.double.log.filter((query) => query.includes("users"))).toEqual([]);
     expect(await tables()).toEqual(["users"]);

@@ -1,6 +1,7 @@
 import { Client } from "pg";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import type { Connector } from "../../../src/ports/connector.ts";
 import { type Double, startDouble } from "../../adapters/connectors/neon/double.ts";
 import { LIMIT, withConnection } from "../../adapters/contract/connector/stage.ts";
 import {
@@ -14,6 +15,7 @@ import {
 } from "../../support/cluster/mod.ts";
 import { type Ended, start } from "./command.ts";
 import { removeObjects } from "./database.ts";
+import { leadsToReplica, limitsLag, readsOwnWrites } from "./replica-checks.ts";
 import { runCheck } from "./run-check.ts";
 
 const PASSWORD = "Zq7-hidden-9xK";
@@ -29,7 +31,7 @@ describe.skipIf(missing)(`test:hosted on PostgreSQL ${missing ?? ""}`, () => {
     // The command logs in some 300 times.
     const settings = { scram_iterations: "1" };
     cluster = await startCluster({
-      replicas: 0,
+      replicas: 1,
       auth: "scram-sha-256",
       password: PASSWORD,
       settings,
@@ -40,8 +42,10 @@ describe.skipIf(missing)(`test:hosted on PostgreSQL ${missing ?? ""}`, () => {
   });
   afterAll(() => cluster?.stop());
 
-  async function startNeon(): Promise<Double> {
-    const double = await startDouble(cluster.primary.port);
+  const replica = () => cluster.replicas[0] as Cluster["primary"];
+
+  async function startNeon(node = cluster.primary): Promise<Double> {
+    const double = await startDouble(node.port);
     double.login = "neon";
     double.reusesConnections = true;
     return double;
@@ -58,14 +62,17 @@ describe.skipIf(missing)(`test:hosted on PostgreSQL ${missing ?? ""}`, () => {
   }
 
   /** Runs the command beside a transaction of the same role, which has to survive. */
-  async function passesBesideAnother(url: string, sqlUrl = ""): Promise<Ended> {
+  async function passesBesideAnother(
+    url: string,
+    more: Record<string, string> = {},
+  ): Promise<Ended> {
     const other = new Client(url);
     await other.connect();
     try {
       await other.query("begin; lock table users in exclusive mode");
       const ended = await start({
         HOLDFAST_HOSTED_URL: url,
-        HOLDFAST_HOSTED_SQL_URL: sqlUrl,
+        ...more,
         PGOPTIONS: "-c default_transaction_read_only=on",
       }).ended;
       await other.query("commit");
@@ -80,11 +87,41 @@ describe.skipIf(missing)(`test:hosted on PostgreSQL ${missing ?? ""}`, () => {
 
   test("runs the whole contract as an ordinary role, over TCP and Neon's stand-in", async () => {
     await using double = await startNeon();
-    const { rows } = await passesBesideAnother(cluster.primary.url(), double.options().sqlUrl);
+    await using ofReplica = await startNeon(replica());
+    const { rows } = await passesBesideAnother(cluster.primary.url(), {
+      HOLDFAST_HOSTED_SQL_URL: double.options().sqlUrl,
+      HOLDFAST_HOSTED_REPLICA_URL: replica().url(),
+      HOLDFAST_HOSTED_REPLICA_SQL_URL: ofReplica.options().sqlUrl,
+    });
     expect(rows).toEqual([
       expect.stringMatching(/\| local \|.*holdfast\/postgres.*Contract: \d{3} passed\. /),
       expect.stringMatching(/\| local \|.*holdfast\/neon.*Contract: \d{3} passed\. /),
     ]);
+    for (const row of rows) expect(row).toContain("Replica: 5 passed |");
+  });
+
+  describe("the checks of a replica", () => {
+    const run = (make: typeof limitsLag, second: Connector) => {
+      const connector = postgres(cluster.primary.url());
+      return runCheck(make([connector, second]), { connector, refused: connector });
+    };
+
+    test("refuse a second URL of the primary", async () => {
+      await expect(run(leadsToReplica, postgres(cluster.primary.url()))).rejects.toThrow(
+        "its role",
+      );
+    });
+
+    test("pass on a replica that is behind, because the primary serves the reads", async () => {
+      await replica().query("select pg_wal_replay_pause()");
+      try {
+        for (const make of [limitsLag, readsOwnWrites]) {
+          await expect(run(make, postgres(replica().url()))).resolves.toBeUndefined();
+        }
+      } finally {
+        await replica().query("select pg_wal_replay_resume()");
+      }
+    });
   });
 
   test.skipIf(whyNoPooler())("ends no idle session behind a transaction pooler", async () => {
@@ -147,7 +184,10 @@ describe.skipIf(missing)(`test:hosted on PostgreSQL ${missing ?? ""}`, () => {
         as 'begin assert (select count(*) from pg_publication_tables) = ${TABLES.length}; end';
       create event trigger refuse on ddl_command_end execute function refuse_published()`);
     try {
-      const { output } = await passesBesideAnother(primary.url());
+      const { output } = await passesBesideAnother(primary.url(), {
+        HOLDFAST_HOSTED_REPLICA_URL: replica().url(),
+      });
+      expect(output.match(/^not tried +(?:lag|cookie):.*unlogged/gm)).toHaveLength(3);
       expect(output).toMatch(/^not tried +lost: during COMMIT/m);
     } finally {
       await primary.query(`drop function refuse_published cascade; drop publication everything;

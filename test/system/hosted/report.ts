@@ -1,6 +1,6 @@
 /** What a run prints. Only errors bring text from outside, and the password is removed from those. */
 
-import type { Target } from "./target.ts";
+import type { Login, Target } from "./target.ts";
 
 export type Tally = Record<"passed" | "failed" | "notTried", number>;
 
@@ -9,6 +9,8 @@ export interface Summary {
   readonly version: string;
   readonly contract: Tally;
   readonly assumed: Tally;
+  /** Absent: no replica was named. */
+  readonly replica?: Tally | undefined;
 }
 
 const MAX_ERROR_LENGTH = 600;
@@ -38,7 +40,7 @@ export class Report {
   failed(name: string, error: unknown): void {
     this.hasFailures = true;
     const message = error instanceof Error ? error.message : String(error);
-    const shown = withoutPassword(message, this.#target).slice(0, MAX_ERROR_LENGTH);
+    const shown = this.#target.logins.reduce(withoutPassword, message).slice(0, MAX_ERROR_LENGTH);
     console.log(`FAILED     ${name}\n           ${shown}`);
   }
 
@@ -50,14 +52,15 @@ export class Report {
 }
 
 export function rowOf({ service, isLocal }: Target, summary: Summary, now: Date): string {
-  const { connector, version, contract, assumed } = summary;
+  const { connector, version, contract, assumed, replica } = summary;
+  const ofReplica = replica ? `. Replica: ${counts(replica)}` : "";
   const cells = [
     service,
     isLocal ? "local" : "real",
     `\`npm run test:hosted\`, ${now.toISOString().slice(0, 10)}`,
     `\`holdfast/${connector}\`, ${version}. Contract: ${counts(contract)}. Assumptions: ${
       counts(assumed)
-    }`,
+    }${ofReplica}`,
   ];
   return `| ${cells.join(" | ")} |`;
 }
@@ -72,7 +75,7 @@ function counts({ passed, failed, notTried }: Tally): string {
 /** Hides the password in each encoding in which it is sent, because a server may quote a request. */
 export function withoutPassword(
   text: string,
-  { user, password }: Pick<Target, "user" | "password">,
+  { user, password }: Login,
 ): string {
   if (password === "") return text;
   const basicAuth = Buffer.from(`${user}:${password}`).toString("base64");

@@ -7,6 +7,7 @@ import { connectorContract, type ConnectorGround } from "../../adapters/contract
 import { withTable } from "../../adapters/contract/connector/stage.ts";
 import { type Check, NotTried } from "./assumptions/assumption.ts";
 import { type Facts, readFacts, removeObjects, SLEEP_SECONDS } from "./database.ts";
+import { leadsToReplica, replicaChecks } from "./replica-checks.ts";
 import type { Report, Summary, Tally } from "./report.ts";
 import { runCheck } from "./run-check.ts";
 import type { Route } from "./target.ts";
@@ -55,7 +56,8 @@ export async function runRoute(
     const assumed = await runAll(assumptions.checks, run);
     for (const [name, reason] of assumptions.untried) report.notTried(name, reason);
     assumed.notTried += assumptions.untried.length;
-    return { connector: connector.name, version: facts.version, contract, assumed };
+    const replica = await runWithReplica(route, run);
+    return { connector: connector.name, version: facts.version, contract, assumed, replica };
   } catch (error) {
     if (!stop.aborted) {
       report.failed("The run ends here, because the database stopped answering", error);
@@ -68,6 +70,22 @@ export async function runRoute(
         report.failed(`Tables and functions named ${prefix}* may be left. Drop them`, error),
     );
   }
+}
+
+async function runWithReplica({ connector, replica }: Route, run: Run): Promise<Tally | undefined> {
+  const { report } = run;
+  report.heading("With a replica");
+  if (!replica) {
+    report.notTried("lag, and reads with a cookie", "HOLDFAST_HOSTED_REPLICA_URL is not set");
+    return undefined;
+  }
+  const checks = replicaChecks([connector, replica]);
+  if (await outcomeOf(leadsToReplica([connector, replica]), run) === "failed") {
+    for (const { name } of checks) report.notTried(name, "it needs a replica");
+    return { passed: 0, failed: 1, notTried: checks.length };
+  }
+  const tally = await runAll(checks, run);
+  return { ...tally, passed: tally.passed + 1 };
 }
 
 async function runAll(checks: readonly Check[], run: Run): Promise<Tally> {

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { start } from "./command.ts";
-import { rowOf, withoutPassword } from "./report.ts";
+import { Report, rowOf, withoutPassword } from "./report.ts";
 import { readTarget, UsageError } from "./target.ts";
 
 test("without its own variable the command connects nowhere, and says what it needs", async () => {
@@ -58,6 +58,28 @@ test.each([
   const read = (): unknown => readTarget({ HOLDFAST_HOSTED_URL: url }, args);
   expect(read).toThrow(UsageError);
   expect(read).not.toThrow("hidden");
+});
+
+test.each([
+  ["postgres:///shop?password=hidden", {}],
+  ["mysql://app:hidden@db.invalid/shop", {}],
+  ["postgres://app:hidden@replica.invalid/shop", { HOLDFAST_HOSTED_SQL_URL: "https://a.invalid" }],
+])("the replica %s is refused by its variable's name, and not quoted", (url, more) => {
+  const env = { HOLDFAST_HOSTED_URL: "postgres://app:pw@db.invalid/shop", ...more };
+  const read = (): unknown => readTarget({ ...env, HOLDFAST_HOSTED_REPLICA_URL: url }, []);
+  expect(read).toThrow("HOLDFAST_HOSTED_REPLICA_URL");
+  expect(read).not.toThrow("hidden");
+});
+
+test("a failure shows the password of neither URL", ({ onTestFinished }) => {
+  const log = vi.spyOn(console, "log").mockImplementation(() => {});
+  onTestFinished(() => log.mockRestore());
+  const target = readTarget({
+    HOLDFAST_HOSTED_URL: "postgres://app:Zq7-first@db.invalid/shop",
+    HOLDFAST_HOSTED_REPLICA_URL: "postgres://app:9xK-second@replica.invalid/shop",
+  }, []);
+  new Report(target).failed("a check", new Error("got Zq7-first and 9xK-second"));
+  expect(log.mock.calls).toEqual([[expect.stringContaining("got *** and ***")]]);
 });
 
 test("a password is hidden when it is encoded or cut off", () => {

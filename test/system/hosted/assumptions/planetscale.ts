@@ -69,7 +69,6 @@ const UNTRIED: Assumptions["untried"] = [
     "that load would affect other clients",
   ],
   ["the error pages of the HTTP front", "they need an outage"],
-  ["a password for replicas leads to a replica", "it needs a second password"],
 ];
 
 export function planetscaleAssumptions(url: string): Assumptions {

@@ -58,7 +58,7 @@ export const POSTGRES_ASSUMPTIONS: Assumptions = {
   checks: [...OF_THE_SERVER, cancels("a cancel request ends a statement", [])],
   untried: [
     ["failovers, and addresses that follow them", "they need the server's rights"],
-    ["replicas, and Aurora's failing WAL functions there", "the URL leads to a primary"],
+    ["a replica that stops, freezes or dies", "that needs the server's rights"],
     [
       "the refusals of Supavisor, PgCat and Neon",
       "they need an outage, a full pool or failed logins that can get an address banned",
