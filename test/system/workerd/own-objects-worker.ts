@@ -2,6 +2,7 @@
 
 import { DurableObject, env } from "cloudflare:workers";
 import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { neon, type NeonOptions } from "../../../adapters/connectors/neon/mod.ts";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import type { Holdfast, Subscription } from "../../../mod.ts";
 import { HEARTBEAT_MS } from "../../../src/client/heartbeat.ts";
@@ -11,6 +12,8 @@ import { CONFIRMED_MS } from "../../../src/topology/rules/primary-contest.ts";
 export interface Order {
   readonly urls: readonly string[];
   readonly tls?: "disable" | "verify-full" | { rejectUnauthorized: true };
+  /** Takes the place of `urls`. */
+  readonly overNeon?: NeonOptions;
   readonly options?: object;
   readonly section?: "blockConcurrencyWhile" | "storage.transaction";
   readonly count?: number;
@@ -156,6 +159,13 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
   openTransaction: ({ db, section }) =>
     db.transaction(async (tx) => [await write(tx), await section(() => write(tx))]),
 
+  async transactionsInFlight({ db, section, count }) {
+    const slow = () => db.transaction((tx) => tx.query("select pg_sleep(0.05)"));
+    const others = times(count, slow);
+    await write(db);
+    return [await section(() => db.transaction(write)), (await others).length];
+  },
+
   async inFlight({ db, section, count }) {
     let finished = 0;
     await write(db);
@@ -249,6 +259,20 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
     return "received";
   },
 
+  async listenInside({ db, admin, section }) {
+    const heard = Promise.withResolvers<string>();
+    await section(() => db.listen("first", heard.resolve));
+    await admin.query("notify first, 'received'");
+    return await heard.promise;
+  },
+
+  async earlierSession({ db, section }) {
+    await using own = await db.reserve();
+    await own.query("begin");
+    const inside = () => own.query("select 1", [], { timeoutMs: 300 });
+    return await section(() => inside().catch(({ code }: { code: string }) => code));
+  },
+
   listenWhenIdle: (scene) => listenAfter(scene, (listen) => listen("first")),
   listenDuringLogin: (scene) => listenAfter(scene, (listen) => void listen("first")),
   listenDuringStatement: (scene) =>
@@ -326,9 +350,10 @@ export class Room extends DurableObject {
 
   async run(
     name: string,
-    { urls, tls = "disable", options, section, count = 1 }: Order,
+    { urls, tls = "disable", overNeon, options, section, count = 1 }: Order,
   ): Promise<unknown> {
-    await using db = connect(urls.map((url) => postgres({ url, tls })), options);
+    const connectors = overNeon ? [neon(overNeon)] : urls.map((url) => postgres({ url, tls }));
+    await using db = connect(connectors, options);
     await using admin = connect(env["URL"] as string);
     return await scenarios[name]?.({
       db,

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { startDouble } from "../../adapters/connectors/neon/double.ts";
 import { startEncrypted } from "../../package/guide/encrypted.ts";
 import {
   type Cluster,
@@ -129,6 +130,25 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
       expect(await run("pg", order)).toEqual([1, 1, 1]);
     });
   });
+
+  describe.each(["blockConcurrencyWhile", "storage.transaction"] as const)(
+    "%s, over Neon's HTTP and WebSocket",
+    (section) => {
+      test.each<[string, string, unknown]>([
+        ["every kind of call completes", "everyKind", [EVERY_KIND, EVERY_KIND, EVERY_KIND]],
+        ["a transaction completes while others wait", "transactionsInFlight", [1, 5]],
+        ["statements in flight wait", "inFlight", { written: [1, 1], finished: 0, others: 5 }],
+        ["a timeout ends a call", "timeout", ["DEADLINE", 1]],
+        ["a listen() from the section receives afterwards", "listenInside", "received"],
+        // workerd holds back the messages of a WebSocket from before the section.
+        ["a session from before gets no answer until its timeout", "earlierSession", "DEADLINE"],
+      ])("%s", async (_, name, expected) => {
+        await using double = await startDouble(cluster.primary.port);
+        const overNeon = double.options();
+        expect(await run(name, { section, overNeon, count: 5 })).toEqual(expected);
+      });
+    },
+  );
 
   test("a critical section completes with a replica", async () => {
     expect(await run("everyKind", withReplica())).toEqual([EVERY_KIND, EVERY_KIND, EVERY_KIND]);
