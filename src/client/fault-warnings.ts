@@ -6,7 +6,13 @@
  */
 
 import { hasStopped } from "../health/rules/replication-lag.ts";
-import { codeOf, failureOf, isLoginError, lastErrorOf, refusalOf } from "../health/unavailable-reason.ts";
+import {
+  codeOf,
+  failureOf,
+  isLoginError,
+  lastErrorOf,
+  refusalOf,
+} from "../health/unavailable-reason.ts";
 import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
@@ -76,7 +82,9 @@ function faultOf(
   const error = lastErrorOf(endpoint);
   // A server that says it is full has answered.
   const isFull = error?.kind === "overloaded";
-  if (isFull && isOut) return ["is overloaded", `it refuses calls (${codeOf(error) ?? error.kind})`];
+  if (isFull && isOut) {
+    return ["is overloaded", `it refuses calls (${codeOf(error) ?? error.kind})`];
+  }
   if (!isFull && (isOut || hasOnlyFailed(endpoint))) return [DOWN, failureOf(endpoint)];
   if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
     return ["is a second primary, so writes are refused"];

@@ -149,7 +149,10 @@ describe.skipIf(missing)(`calls through remote() and the HTTP API ${missing ?? "
 
   test("a batch may be empty, and has at most the HTTP API's 1,000 statements", async () => {
     const inserts = (length: number) =>
-      Array.from({ length }, (_, n) => ({ text: "insert into note values ($1)", params: [`${n}`] }));
+      Array.from(
+        { length },
+        (_, n) => ({ text: "insert into note values ($1)", params: [`${n}`] }),
+      );
     expect(await near.batch([])).toEqual([]);
     expect(await errorOf(near.batch(inserts(1_001))))
       .toMatchObject({ executed: "no", message: expect.stringMatching(/statements.*1000/) });
