@@ -117,7 +117,8 @@ function visit(
   work: (db: Holdfast) => Promise<unknown>,
 ): Promise<Response> {
   return withClient(pair, (db) => {
-    const respond = async (_: Request) => Response.json(await work(db));
+    const respond: (request: Request) => Promise<Response> = async () =>
+      Response.json(await work(db));
     const handler = sessionPerRequest(db, respond, { bookmark: "cookie" });
     return handler(new Request("https://check.invalid/", { headers: { cookie } }));
   });

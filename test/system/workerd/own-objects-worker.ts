@@ -260,10 +260,11 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
   },
 
   async listenInside({ db, admin, section }) {
-    const heard = Promise.withResolvers<string>();
-    await section(() => db.listen("first", heard.resolve));
+    const heard: string[] = [];
+    await section(() => db.listen("first", (payload) => void heard.push(payload)));
     await admin.query("notify first, 'received'");
-    return await heard.promise;
+    while (heard.length === 0) await pass(5);
+    return heard[0];
   },
 
   async earlierSession({ db, section }) {

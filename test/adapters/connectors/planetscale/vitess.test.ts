@@ -17,7 +17,6 @@ import {
   INTERRUPTED,
   MAX_ROWS,
   ofMysql,
-  ofTablet,
   REFUSALS,
   STATEMENT_ERRORS,
   TRANSACTION_POOL_FULL,
