@@ -7,6 +7,7 @@
 
 import { UsageError } from "../errors.ts";
 import type { Subscriptions } from "../listening/subscriptions.ts";
+import type { Connector } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "../pool/pool.ts";
 import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.ts";
@@ -18,8 +19,13 @@ import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import { handleHandshake, isAlive } from "../health/probes/requests.ts";
 
-/** How often `settle()` looks whether the calls have ended (our choice). */
+/** How often the scope looks whether calls have ended (our choice). */
 const POLL_MS = 5;
+/**
+ * Cloudflare queues a request's fetches while so many wait for their response
+ * (developers.cloudflare.com/workers/platform/limits, "simultaneous open connections").
+ */
+const MAX_PENDING_FETCHES = 6;
 
 /** Where a request's scope can be found again. */
 export interface ScopeList {
@@ -94,6 +100,12 @@ export class RequestScope implements IoScope {
     this.keep(inOwnScope(this.client, (scope) => work(scope as this)));
   }
 
+  awaitFetchQueue(since: number): Promise<boolean> | undefined {
+    // New calls of a Durable Object can keep the queue full for ever.
+    const limitAt = since + this.client.settings.execution.timeout.queryMs;
+    return this.#queuesFetches ? this.#pollFetchQueue(limitAt) : undefined;
+  }
+
   /** Counts a session among its users. */
   join(session: object): void {
     if (this.#sessions.has(session)) return;
@@ -143,8 +155,30 @@ export class RequestScope implements IoScope {
       [...this.#pools.values()].some(({ permits }) => permits.inUse + permits.waiting > 0);
   }
 
-  /** The calls of a Durable Object make a session each, and must not wait for the connections of one. */
-  #maxOf({ serviceTimes }: EndpointState): number {
+  async #pollFetchQueue(limitAt: number): Promise<boolean> {
+    while (!this.over && this.runtime.clock.now() < limitAt) {
+      await wait(this, undefined, POLL_MS);
+      if (!this.#queuesFetches) return true;
+    }
+    return false;
+  }
+
+  /** A pinned connection does not count: it may be idle, or be an open WebSocket. */
+  get #queuesFetches(): boolean {
+    let pending = 0;
+    for (const [{ connector }, { leases }] of this.#pools) {
+      if (!usesFetch(connector)) continue;
+      for (const { holder } of leases) {
+        if (holder?.operation && !holder.operation.pinnedConnection) pending++;
+      }
+    }
+    return pending >= MAX_PENDING_FETCHES;
+  }
+
+  #maxOf({ serviceTimes, connector }: EndpointState): number {
+    // A fetch has no login that a shared connection would save.
+    if (usesFetch(connector)) return serviceTimes.limits.max;
+    // The calls of a Durable Object make a session each, and must not wait for the connections of one.
     const sessions = Math.max(1, this.#sessionCount);
     return Math.min(MAX_CONNECTIONS_PER_ENDPOINT * sessions, serviceTimes.limits.max);
   }
@@ -189,6 +223,10 @@ export async function inOwnScope<T>(
     await Promise.all(kept);
     await scope.close();
   }
+}
+
+function usesFetch({ transport, hasPoolObject }: Connector): boolean {
+  return transport === "http" && hasPoolObject !== true;
 }
 
 function requestCheck({ here }: Runtime): () => boolean {
