@@ -79,11 +79,13 @@ function runWhenReady<R>(
 ): Promise<Answer<R>> {
   const { client } = operation.scope;
   const { connection } = lease;
-  if (operation.checksRoleOf === endpoint) {
-    connection.positionCheck = roleQuestion(client, endpoint);
-  } else if (!operation.bookmark) return runOn<R>(endpoint, connection, operation);
+  const checksRole = operation.checksRoleOf === endpoint;
+  if (!checksRole && !operation.bookmark) return runOn<R>(endpoint, connection, operation);
   const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
   const run = (): Promise<Answer<R>> => {
+    if (checksRole) {
+      connection.positionCheck = roleQuestion(client, endpoint, connection.positionCheck);
+    }
     const answer = runOn<R>(endpoint, connection, operation);
     // A statement that was refused unsent must not leave its check to the next caller.
     if (connection.isPooled === true) connection.positionCheck = undefined;

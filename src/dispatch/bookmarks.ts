@@ -110,9 +110,13 @@ export class Bookmarks {
 
   /** What a read needs that a replica may serve. */
   need(): ReadNeed {
-    const own = this.own.need();
+    return this.own.need() ?? this.unchecked();
+  }
+
+  /** The caller's bookmark for a call that has it checked on its way; `undefined`: there is no position left to check. */
+  unchecked(): Bookmark | undefined {
     const says = this.#handed?.says;
-    if (own !== undefined || typeof says !== "object") return own;
+    if (typeof says !== "object") return undefined;
     return this.#unchecked ??= {
       ...says,
       check: (timeoutMs, signal) => this.awaitingPrimary({ timeoutMs, signal }, () => this.ready()),

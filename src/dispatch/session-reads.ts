@@ -6,6 +6,7 @@
 
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Call } from "../call/prepare-operation.ts";
+import { hasHttp } from "../call/query.ts";
 import { isHoldfastError } from "../errors.ts";
 import type { Executed } from "../model/outcome.ts";
 import { isDuplicate } from "../outcomes/duplicate.ts";
@@ -81,7 +82,12 @@ export class SessionReads {
       ? undefined
       : this.usual;
     const { mode } = preference ?? this.#client.settings.readPreference;
-    if (mode === "primary") return this.onPrimary(preference);
+    if (mode === "primary") {
+      const terms = this.onPrimary(preference);
+      // Over TCP the login checks the caller's bookmark. Over HTTP the read's own request can.
+      const isCarried = this.#bookmarks?.isReady === false && hasHttp(this.#client);
+      return isCarried ? { ...terms, bookmark: this.#bookmarks.unchecked() } : terms;
+    }
     const need = this.#bookmarks?.need();
     return need === "primary"
       ? { preference: FROM_PRIMARY, bookmark: undefined }

@@ -2,8 +2,9 @@
  * A read with a bookmark on a replica: unless the replica is known to have replayed the bookmark, it is asked for its
  * position first, on the read's own connection, and may take some time to catch up.
  *
- * Behind a pooler the next transaction of that connection may reach another server. There nothing that is known counts,
- * and the question goes with the read itself (`Connection.positionCheck`).
+ * Behind a pooler, and over HTTP, the next transaction of that connection may reach another server. There nothing that is
+ * known counts, and the question goes with the read itself (`Connection.positionCheck`), whose outcome is dropped if the
+ * server is behind.
  *
  * Only the first replica gets that time. If it is late, it is skipped for 100 ms, and the read goes to a replica that
  * has the position, or else to the primary. One that reports no position is not asked again, and serves the session
@@ -42,16 +43,24 @@ import { wait } from "../async/wait.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 import { neededForComparison } from "../topology/doubted-database.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
+import { mayFollowQuestion } from "../call/selection/check-role.ts";
+import { isPureRead } from "../statement/classify.ts";
 
 const BEHIND = "BEHIND";
 
-/** Has the primary check the call's bookmark: before a write, and before a read that its own position did not admit. */
+/** A replica with this lag probably lacks a visitor's last write (our choice). */
+const LAGGING_MS = 1_000;
+
+/** Has the primary check the call's bookmark: before a write, and before a read that cannot ask, or that its answer did not admit. */
 export function missingBookmarkCheck(
-  { id, member }: HealthEndpoint,
+  endpoint: HealthEndpoint,
   operation: SessionOperation,
 ): MissingFacts | undefined {
-  const { scope, bookmark, work, laggingReplicas, signal, now } = operation;
-  if (work === "read" && !(isWriter(member) && laggingReplicas.includes(id))) return undefined;
+  const { scope, bookmark, work, preference, laggingReplicas, signal, now } = operation;
+  const asksItself = work === "read" &&
+    (preference.mode !== "primary" || mayRunInVain(endpoint, operation));
+  const wasRefused = isWriter(endpoint.member) && laggingReplicas.includes(endpoint.id);
+  if (asksItself && !wasRefused) return undefined;
   const limitMs = Math.ceil(remainingMs(operation, now));
   const checked = bookmark?.check?.(limitMs, signal).then(() => {
     operation.now = scope.runtime.clock.now();
@@ -78,18 +87,54 @@ export function awaitPosition(
     return Promise.reject(behind(endpoint));
   }
   const askFirst = (): Promise<void> => catchUp(operation, endpoint, lease, check);
-  if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return askFirst();
-  const sendWithCheck = (): undefined => {
-    lease.connection.positionCheck = check;
+  if (!isLent(endpoint, lease)) return askFirst();
+  const send = (sent: PositionCheck): undefined => {
+    lease.connection.positionCheck = sent;
   };
-  // A late replica runs the statement in vain: one that was late last time is asked by itself first.
-  const { positions, missedBookmark } = endpoint;
-  const wasLate = positions.size === 1 && missedBookmark !== undefined &&
-    !mayHaveReplayed(client, endpoint, missedBookmark.bookmark);
-  // So is one that has never answered: a question that fails in the check's transaction costs a pooler in statement mode
-  // its connections.
-  const asksFirst = (wasLate || positions.size === 0) && !operation.pinnedConnection;
-  return asksFirst ? askFirst().then(sendWithCheck) : sendWithCheck();
+  if (isWriter(endpoint.member)) {
+    return mayRunInVain(endpoint, operation) ? send(ofPrimary(check)) : askFirst();
+  }
+  return asksFirst(endpoint, operation, bookmark)
+    ? askFirst().then(() => send(check))
+    : send(check);
+}
+
+/** Whether a replica behind a pooler is asked by itself, before it is sent the statement with the question. */
+function asksFirst(
+  endpoint: HealthEndpoint,
+  operation: SessionOperation,
+  bookmark: Bookmark,
+): boolean {
+  if (operation.pinnedConnection) return false;
+  const { positions, missedBookmark: { bookmark: missed } = {}, member: { load } } = endpoint;
+  if (positions.size === 0) {
+    return !mayRunInVain(endpoint, operation) || (load.lagMs ?? 0) >= LAGGING_MS;
+  }
+  // A replica that was late last time would run the statement in vain again.
+  return positions.size === 1 && missed !== undefined && bookmark.position >= missed.position &&
+    !mayHaveReplayed(operation.scope.client, endpoint, missed);
+}
+
+/**
+ * Whether a server of which nothing is known may be sent the statement with the question. Its result may be dropped, so it
+ * must have no effect. Only over HTTP: a question that fails in the check's transaction costs a pooler in statement mode
+ * its connections.
+ */
+function mayRunInVain({ connector }: HealthEndpoint, operation: SessionOperation): boolean {
+  const { pinnedConnection, batch, statement } = operation;
+  if (connector.transport !== "http" || connector.places !== true || pinnedConnection) return false;
+  return mayFollowQuestion(operation) &&
+    (batch?.statements ?? [statement]).every(({ classification }) => isPureRead(classification));
+}
+
+/** The check without a wait, which leaves the statement its isolation level. So no replica may pass it. */
+function ofPrimary(check: PositionCheck): PositionCheck {
+  return {
+    ...check,
+    position: 0n,
+    withinMs: 0,
+    judge: (told) => check.judge(told) ?? (told?.role === "primary" ? undefined : check.decline()),
+  };
 }
 
 /**

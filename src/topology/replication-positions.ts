@@ -215,9 +215,8 @@ export function countRead(
   const { bookmark, preference, isPositionChecked, work } = operation;
   if (work !== "read" || (!bookmark && preference !== FROM_PRIMARY)) return;
   if (preference === FROM_PRIMARY) replicationPositions.pinned++;
-  else if (member.role !== "replica") replicationPositions.byPrimary++;
-  else {
+  else if (member.role === "replica") {
     replicationPositions.byReplica++;
     if (isPositionChecked) replicationPositions.asked++;
-  }
+  } else if (preference.mode !== "primary") replicationPositions.byPrimary++;
 }

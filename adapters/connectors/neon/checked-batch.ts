@@ -20,50 +20,68 @@ import {
   readServerPosition,
 } from "../../shared/postgres/admin/replication-position.ts";
 
+/** Statements that go before a batch's own in its request. */
+export interface Preamble {
+  readonly statements: readonly BoundText[];
+  /** Takes their results, with raw text rows. If it throws, the batch's own results are not decoded. */
+  readonly verify: (answers: readonly Answer[]) => void;
+}
+
 /** A batch of statements to send in one HTTP request. */
 export interface CheckedBatch {
   readonly terms: TransactionTerms;
-  /** Sends the batch with the `ahead` statements prepended. The results of `ahead` come first, with raw text rows. */
-  readonly send: (ahead: readonly BoundText[]) => Promise<readonly Answer[]>;
+  /** Resolves to the results of the batch's own statements. */
+  readonly send: (preamble: Preamble) => Promise<readonly Answer[]>;
   /** Queries the WAL position in a separate request. */
-  readonly queryPosition: (reach?: PositionWait) => Promise<ReplicationPosition | undefined>;
+  readonly queryPosition: (reach: PositionWait) => Promise<ReplicationPosition | undefined>;
 }
 
 /**
- * SQLSTATE classes of errors that may not be the statement's fault: a lagging replica lacks a row or table, or the
- * server refused the position query.
+ * Begins a new transaction of the same mode, on the same server. Under repeatable read, which may also be the default,
+ * the batch would otherwise use the position query's snapshot. That is older than the position which the query reports.
  */
-const LAG_ERROR_CLASSES = /^(?:0A|2[12]|3F|42|55|P0)/;
+const NEW_SNAPSHOT: BoundText = { text: "commit and chain", params: [] };
+
+/** SQLSTATEs after which the statement is sent again wherever the server stands: a refused write, a conflict. */
+const SENT_AGAIN = /^(?:25006|40)/;
+/** SQLSTATE classes of a server that lacks resources or time. Any other error may come of a missing row or table. */
+const OF_LOAD = /^5[378]/;
 
 /** Resolves to the batch's results, without the position query's. Rejects if the check or a statement fails. */
 export async function runCheckedBatch(
   check: PositionCheck,
   { terms, send, queryPosition }: CheckedBatch,
 ): Promise<readonly Answer[]> {
-  const verify = (reported: ReplicationPosition | undefined, isCertain = true): void => {
-    const failure = check.judge(isCertain ? reported : reported && { ...reported, position: 0n });
+  let isJudged = false;
+  const judge = (reported: ReplicationPosition | undefined): void => {
+    isJudged = true;
+    const failure = check.judge(reported);
     if (failure !== undefined) throw failure;
   };
-  // The position query can wait for a replica to catch up. Under repeatable read or serializable, waiting inside the
-  // batch is useless, because the transaction takes its only snapshot before the wait. So wait in a separate request
-  // first, unless the isolation level is known to be read committed. Position 0 only asks for the role.
-  const hasOneSnapshot = check.position > 0n && terms.isolation !== "read committed";
-  const before = hasOneSnapshot ? await queryPosition(check) : undefined;
-  if (hasOneSnapshot) verify(before);
-  let answers: readonly Answer[];
+  // Position 0 asks for a primary, which has nothing to wait for.
+  const isForReplica = check.position > 0n;
+  const statements: BoundText[] = [positionQuery(check)];
+  if (isForReplica && terms.isolation !== "read committed") statements.push(NEW_SNAPSHOT);
   try {
-    answers = await send([positionQuery(hasOneSnapshot ? { ...check, withinMs: 0 } : check)]);
+    return await send({
+      statements,
+      verify: ([first]) => judge(first && readServerPosition(first)),
+    });
   } catch (error) {
+    if (isJudged || !hidesPosition(error)) throw error;
     if (isRefusal(error, [CANNOT_COMMIT])) throw check.decline();
-    // An error response omits the position query's result, so the server's position is unknown. If lag could explain
-    // the error, check as if the position were 0, so that the batch is retried on another server.
-    const mayBeLagging = error instanceof Failure && error.origin === "server" &&
-      error.connection === "usable" && LAG_ERROR_CLASSES.test(error.code ?? "");
-    if (mayBeLagging) verify(await queryPosition(), false);
+    // The same text, because the server may have refused that. Position 0 keeps it from waiting again.
+    const reported = await queryPosition({ ...check, position: 0n });
+    judge(reported);
+    // The replica may have caught up since, or this may be another one. Position 0 has another server decide.
+    const mayBeOfLag = error.origin === "server" && !OF_LOAD.test(error.code ?? "");
+    if (isForReplica && mayBeOfLag) judge(reported && { ...reported, position: 0n });
     throw error;
   }
-  const [first, ...results] = answers;
-  const reported = first && readServerPosition(first);
-  verify(reported, !hasOneSnapshot || reported?.server === before?.server);
-  return results;
+}
+
+/** Whether the caller would get this error of the batch, which came in place of the position query's result. */
+function hidesPosition(error: unknown): error is Failure {
+  return error instanceof Failure && error.phase === "answering" &&
+    error.connection === "usable" && !SENT_AGAIN.test(error.code ?? "");
 }

@@ -26,7 +26,7 @@ import { LocalSettings, settingsQuery } from "../../shared/postgres/admin/local-
 import { encode, encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
 import { untypedStatement } from "../../shared/postgres/sql/untyped-statement.ts";
 import { parameterProblem, textProblem } from "../../shared/postgres/protocol/unsendable.ts";
-import { runCheckedBatch } from "./checked-batch.ts";
+import { type Preamble, runCheckedBatch } from "./checked-batch.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
 import { runOnPortal } from "./portal.ts";
 import { type HolderParts, SessionHolder } from "./session-holder.ts";
@@ -255,17 +255,21 @@ export class NeonConnection extends HealthChecks implements Connection {
     const setting = settings === undefined ? [] : [settingsQuery(settings)];
     const encodeOne = ({ text, params }: BoundText) =>
       this.#encode(text, params, { prepare: true, limit });
-    const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
+    const send = (preamble?: Preamble): Promise<readonly Answer[]> =>
       this.#start(
-        () => ({ statements: [...ahead, ...setting, ...statements].map(encodeOne), terms }),
+        () => ({
+          ahead: preamble?.statements.map(encodeOne) ?? [],
+          statements: [...setting, ...statements].map(encodeOne),
+          terms,
+        }),
         async (batch, { abort }, secrets) => {
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
-          const results = answers.slice(ahead.length + setting.length)
+          preamble?.verify(answers);
+          return answers.slice(batch.ahead.length + setting.length)
             .map((one, at) => withValues(one, target.types, { ...options, limit: limit?.at(at) }));
-          return [...answers.slice(0, ahead.length), ...results];
         },
       );
-    if (check === undefined) return send([]);
+    if (check === undefined) return send();
     return runCheckedBatch(check, { terms, send, queryPosition: (reach) => this.place(reach) });
   }
 

@@ -52,7 +52,9 @@ export async function runHttpQuery(
 export async function runHttpBatch(
   target: NeonTarget,
   secrets: Secrets,
-  { statements, terms }: {
+  { ahead = [], statements, terms }: {
+    /** Run before the URL's settings are applied, so they may end a transaction. Their results come first. */
+    readonly ahead?: readonly EncodedStatement[];
     readonly statements: readonly EncodedStatement[];
     readonly terms: TransactionTerms;
   },
@@ -60,10 +62,8 @@ export async function runHttpBatch(
 ): Promise<readonly Answer[]> {
   const startup = target.startup?.terms;
   const settings = settingsOf(target);
-  const queries = [
-    ...settings,
-    ...statements.map(({ text, params }) => ({ query: text, params })),
-  ];
+  const queryOf = ({ text, params }: EncodedStatement): object => ({ query: text, params });
+  const queries = [...ahead.map(queryOf), ...settings, ...statements.map(queryOf)];
   const json = await send(target, secrets, {
     headers: headersOf({
       readOnly: terms.readOnly || startup?.readOnly === true,
@@ -74,7 +74,9 @@ export async function runHttpBatch(
     limit: statements.at(-1)?.limit,
     signal,
   });
-  return batchResults(json, queries.length).slice(settings.length).map(parseResult);
+  const results = batchResults(json, queries.length);
+  return [...results.slice(0, ahead.length), ...results.slice(ahead.length + settings.length)]
+    .map(parseResult);
 }
 
 /** Returns the query, if any, that applies the settings in the URL's `options` to the request's transaction. */

@@ -98,7 +98,7 @@ function changesRows({ batch, statement, pinnedConnection }: Operation): boolean
 }
 
 /** A query in front changes nothing for a query or a BEGIN. Others may not run in a transaction, or after its snapshot. */
-function mayFollowQuestion(operation: Operation): boolean {
+export function mayFollowQuestion(operation: Operation): boolean {
   const { batch, statement, pinnedConnection, isScript, transfer } = operation;
   if (pinnedConnection?.isOpening || isScript || transfer || batch?.request) return false;
   return (batch?.statements ?? [statement]).every(({ classification: { queryType, statements } }) =>
@@ -106,8 +106,12 @@ function mayFollowQuestion(operation: Operation): boolean {
   );
 }
 
-/** The question that goes with the call: a server's position comes with its role. */
-export function roleQuestion(client: CallClient, endpoint: HealthEndpoint): PositionCheck {
+/** The question that goes with the call: a server's position comes with its role. `first` judges the same answer. */
+export function roleQuestion(
+  client: CallClient,
+  endpoint: HealthEndpoint,
+  first: PositionCheck | undefined,
+): PositionCheck {
   const { id } = endpoint;
   const decline = (): Failure => {
     endpoint.presumption = "askFirst";
@@ -118,6 +122,8 @@ export function roleQuestion(client: CallClient, endpoint: HealthEndpoint): Posi
     withinMs: 0,
     decline,
     judge(place) {
+      const failure = first?.judge(place);
+      if (failure) return failure;
       if (place) updateTopology(client, { type: "told", id, role: place.role });
       return place?.role === "primary" ? undefined : decline();
     },

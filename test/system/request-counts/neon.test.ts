@@ -182,6 +182,26 @@ describe.skipIf(missing)(`requests to Neon ${missing ?? ""}`, () => {
     await cluster.replicas[0]?.query("select pg_wal_replay_resume()");
   });
 
+  test.each(
+    [
+      ["secondaryPreferred", { copy: 5 }],
+      ["primaryPreferred", { main: 5 }],
+      ["primary", { main: 5 }],
+    ] as const,
+  )("five %s reads with a bookmark take %j", async (readPreference, requests) => {
+    vi.useRealTimers();
+    const writer = list().session();
+    await writer.query(WRITE);
+    const bookmark = await writer.bookmark();
+    // Flushes the WAL up to the bookmark.
+    await cluster.primary.query(WRITE);
+    await cluster.waitCaughtUp();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance", "Date"] });
+    const reader = list().session({ bookmark, readPreference });
+    const read = () => Promise.all(Array.from({ length: 5 }, () => reader.query(WHO)));
+    expect(await counter.during(read)).toEqual(requests);
+  });
+
   describe("the URL of a replica alone", () => {
     async function afterRead(): Promise<Holdfast> {
       const db = counter.keep(connect(at("copy")));
