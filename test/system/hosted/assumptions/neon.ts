@@ -139,6 +139,14 @@ function protocol(target: NeonTarget): Check[] {
         "the mode",
       );
     }),
+    assume("HTTP: a batch goes on after COMMIT AND CHAIN, in the same mode", async () => {
+      const queries = ["select 1", "commit and chain", "show transaction_isolation"]
+        .map((query) => ({ query, params: [] }));
+      const { body } = await send(target, { queries }, {
+        "Neon-Batch-Isolation-Level": "RepeatableRead",
+      });
+      same(body.results?.[2]?.rows, [["repeatable read"]], "the mode");
+    }),
     cancels("HTTP: closing a request cancels its statement", []),
     cancels("WebSocket: a cancel request ends a statement", ["begin"]),
   ];
