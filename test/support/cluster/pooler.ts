@@ -35,6 +35,8 @@ export interface PoolerOptions {
   readonly settings?: Readonly<Record<string, string | number>>;
   /** @default the cluster's primary */
   readonly node?: ClusterNode;
+  /** Where it reaches that server, such as a proxy's port. @default the node's port */
+  readonly serverPort?: number;
 }
 
 /** A running PgBouncer or pgpool-II. */
@@ -106,6 +108,7 @@ export function poolerFolder(cluster: Cluster): string {
 /** Starts a PgBouncer. */
 export async function startPooler(cluster: Cluster, options: PoolerOptions): Promise<Pooler> {
   const { mode, size = 4, prepared = 0, node = cluster.primary } = options;
+  const { serverPort = node.port } = options;
   const folder = poolerFolder(cluster);
   const port = await freePort();
   const { username, password } = new URL(node.url());
@@ -127,7 +130,7 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
   const onConnect = options.connectQuery ? ` connect_query='${options.connectQuery}'` : "";
-  const databases = `[databases]\n* = host=127.0.0.1 port=${node.port}${onConnect}\n`;
+  const databases = `[databases]\n* = host=127.0.0.1 port=${serverPort}${onConnect}\n`;
   writeOwned(join(folder, "ini"), `${databases}[pgbouncer]\n${lines.join("\n")}\n`);
   return await runPooler("pgbouncer", [join(folder, "ini")], { folder, port, node });
 }

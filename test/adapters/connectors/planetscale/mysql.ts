@@ -4,7 +4,15 @@
  */
 
 import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import process from "node:process";
@@ -64,7 +72,13 @@ export interface MysqlServer {
   readonly port: number;
   /** Runs a statement as root. */
   readonly query: (text: string) => Promise<readonly Record<string, unknown>[]>;
+  /** SIGKILL. */
   readonly stop: () => Promise<void>;
+  /** Starts a stopped server again, on the same port. */
+  readonly start: () => Promise<void>;
+  /** SIGSTOP and SIGCONT. */
+  readonly freeze: () => void;
+  readonly thaw: () => void;
 }
 
 /** A primary and its replica. */
@@ -114,45 +128,61 @@ async function startServer(
     `--tmpdir=${folder}-tmp`,
     `--port=${port}`,
     `--socket=${folder}/s.sock`,
+    `--pid-file=${folder}/pid`,
     "--bind-address=127.0.0.1",
     `--server-id=${id}`,
     "--log-bin=log",
     "--character-set-server=utf8mb4",
     "--max-connections=300",
     "--skip-name-resolve",
-    // Durability is not what is tested.
-    "--innodb-flush-log-at-trx-commit=0",
+    // A commit survives a killed process, though not a power cut.
+    "--innodb-flush-log-at-trx-commit=2",
     "--innodb-buffer-pool-size=32M",
     "--innodb-lock-wait-timeout=5",
     ...more,
   ]);
-  const child = spawn("sh", ["-c", UNTIL_NOBODY_LISTENS, "sh", ...command]);
-  let said = "";
-  child.stderr.on("data", (bytes: Buffer) => void (said += bytes.toString()));
-  let root: Connection | undefined;
-  const stop = async (): Promise<void> => {
-    root?.destroy();
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    child.stdin.end();
-    if (child.exitCode === null) await ended;
-  };
-  await until(async () => {
-    root = await createConnection({ socketPath: `${folder}/s.sock`, ...ROOT }).catch(() =>
-      undefined
-    );
-    return root !== undefined;
-  }, { what: `the server on port ${port}`, timeoutMs: 60_000, detail: () => said.slice(-2_000) })
-    .catch(async (error: unknown) => {
-      await stop();
-      throw error;
-    });
+  let running = await launch(command, folder);
+  const signal = (name: NodeJS.Signals): void =>
+    void process.kill(Number(readFileSync(`${folder}/pid`, "utf8")), name);
   return {
     port,
     query: async (text) => {
-      const [rows] = await (root as Connection).query(text);
+      const [rows] = await running.root.query(text);
       return Array.isArray(rows) ? rows as Record<string, unknown>[] : [];
     },
-    stop,
+    stop: () => running.stop(),
+    start: async () => void (running = await launch(command, folder)),
+    freeze: () => signal("SIGSTOP"),
+    thaw: () => signal("SIGCONT"),
+  };
+}
+
+/** Runs a server's process, and waits until root can log in. */
+async function launch(
+  command: readonly string[],
+  folder: string,
+): Promise<{ readonly root: Connection; readonly stop: () => Promise<void> }> {
+  const child = spawn("sh", ["-c", UNTIL_NOBODY_LISTENS, "sh", ...command]);
+  let said = "";
+  child.stderr.on("data", (bytes: Buffer) => void (said += bytes.toString()));
+  const ended = new Promise((resolve) => child.once("exit", resolve));
+  const end = async (): Promise<void> => {
+    child.stdin.end();
+    await ended;
+  };
+  const root = await until(
+    () => createConnection({ socketPath: `${folder}/s.sock`, ...ROOT }).catch(() => undefined),
+    { what: `the server in ${folder}`, timeoutMs: 60_000, detail: () => said.slice(-2_000) },
+  ).catch(async (error: unknown) => {
+    await end();
+    throw error;
+  });
+  return {
+    root,
+    stop: () => {
+      root.destroy();
+      return end();
+    },
   };
 }
 
