@@ -21,10 +21,12 @@ import {
 } from "./backend.ts";
 import { cut, type Fault } from "./faults.ts";
 import { APP, type MysqlServer } from "./mysql.ts";
+import type { ReplicationTracker } from "./replication-tracker.ts";
 import {
   errorOf,
   INTERRUPTED,
   MAX_ROWS,
+  REFUSALS,
   rollsBack,
   STATEMENT_ERRORS,
   TRANSACTION_KILLED,
@@ -69,6 +71,8 @@ export class Double implements AsyncDisposable {
   abandoned = 0;
   /** Told when a statement has arrived, before anything is done for it. */
   onArrival: ((query: string) => void) | undefined;
+  /** Answers `show vitess_replication_status`. Without one, that statement is a syntax error. */
+  tracker: ReplicationTracker | undefined;
 
   constructor(servers: { readonly primary: MysqlServer; readonly replica: MysqlServer }) {
     this.#servers = servers;
@@ -216,10 +220,14 @@ export class Double implements AsyncDisposable {
         result: {},
       };
     }
+    if (query === "show vitess_replication_status" && this.tracker !== undefined) {
+      return { session, result: await this.tracker.status() };
+    }
     const toReplica = isReader || targetString === "@replica";
     this.#busy.add(id);
     try {
-      const line = await this.#lineOf(id, inTransaction === true, toReplica);
+      const line = await this.#lineOf(id, inTransaction === true, toReplica).catch(refusedIfFatal);
+      if (line === "refused") return failed(session, onTablet(REFUSALS.mysqlDown, toReplica));
       if (line === undefined) return failed(without(session), TRANSACTION_KILLED);
       const end = (): void => {
         if (!response.writableEnded) void kill(line);
@@ -260,10 +268,7 @@ export class Double implements AsyncDisposable {
       if (injected === undefined || injected.works === true) result = await execute(line, query);
       if ((result.rows?.length ?? 0) > MAX_ROWS) message = STATEMENT_ERRORS.rowsRead;
     } catch (error) {
-      message = errorOf(error, query);
-      if (line.backend.port !== this.#servers.primary.port) {
-        message = message.replace(".primary:", ".replica:");
-      }
+      message = onTablet(errorOf(error, query), line.backend.port !== this.#servers.primary.port);
     }
     if (message !== undefined && rollsBack(message, query)) {
       await execute(line, "rollback").catch(() => line.isOpen = false);
@@ -289,6 +294,16 @@ export class Double implements AsyncDisposable {
       ? { session: next, result, timing: 0.001 }
       : failed(next, message, injected?.code);
   }
+}
+
+/** mysql2 marks an error as fatal if it could not reach the server. */
+function refusedIfFatal(error: { readonly fatal?: boolean }): "refused" {
+  if (error.fatal !== true) throw error;
+  return "refused";
+}
+
+function onTablet(message: string, isReplica: boolean): string {
+  return isReplica ? message.replace(".primary:", ".replica:") : message;
 }
 
 /** The code is UNKNOWN even for a duplicate key (planetscale/database-js#103, #185). */

@@ -107,7 +107,7 @@ const NOT_BUFFERED =
   "failed to automatically buffer and retry failed request during failover. original err (type=<nil>): <nil>";
 
 /** Refusals while a shard changes its primary. The statement has not reached MySQL. */
-export const REFUSALS: Messages<"reparent" | "notServing" | "inTransaction"> = {
+export const REFUSALS: Messages<"reparent" | "notServing" | "mysqlDown" | "inTransaction"> = {
   // `withRetry` in vtgate/tabletgateway.go, and vtgate/buffer/buffer.go
   reparent: ofShard("primary is not serving, there may be a reparent operation in progress"),
   olderReparent: ofShard("primary is not serving, there is a reparent operation in progress"),
