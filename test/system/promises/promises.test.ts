@@ -1,0 +1,40 @@
+/** Every promise in every set-up, for a new client and a warm one; and the table that says so. */
+
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { checkTable } from "../../../scripts/page-table.ts";
+import { type Ground, startGround, whyNoGround } from "./ground.ts";
+import { limitAt, PLACES, playRow } from "./row.ts";
+import { ROWS, TABLES } from "./table.ts";
+
+const missing = whyNoGround();
+if (missing) console.error(missing);
+
+describe.skipIf(missing)(`holdfast ${missing ?? ""}`, () => {
+  let ground: Ground;
+  beforeAll(async () => {
+    // Every client warns of every fault.
+    vi.spyOn(console, "warn").mockImplementation(() => {});
+    ground = await startGround();
+  });
+  afterAll(() => ground?.[Symbol.asyncDispose]());
+
+  describe.each(ROWS.map((row) => [row.title, row] as const))("%s", (_, row) => {
+    let seen: readonly unknown[];
+    beforeAll(async () => {
+      const t = performance.now();
+      seen = await playRow(ground, row);
+      console.log(row.title, performance.now() - t);
+    });
+
+    for (const [index, place] of PLACES.entries()) {
+      const limit = limitAt(row, place);
+      test(`${place.title}: ${limit?.verdict ?? "yes"}`, () => {
+        expect(seen[index]).toEqual(limit?.seen ?? row.holds);
+      });
+    }
+  });
+});
+
+test("docs/matrix.md has the table that these tests play", () => {
+  expect(TABLES.map(checkTable)).toEqual(["", ""]);
+});

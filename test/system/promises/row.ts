@@ -1,0 +1,92 @@
+/** A row of the table, and how all of its cells are played under one fault. */
+
+import { startProxy, type TcpProxy } from "../../support/cluster/mod.ts";
+import { Cell, newKey } from "./cell.ts";
+import type { Database } from "./databases.ts";
+import type { Ground } from "./ground.ts";
+import { type ClientKind, type Deployment, type SetupName, SETUPS } from "./setups.ts";
+
+export interface Row<Seen = unknown> {
+  readonly title: string;
+  /** The client's options. Without a read preference it has one URL. */
+  readonly options: Deployment["options"];
+  /** Whether the primary is reached through `Stage.proxies`. */
+  readonly hasProxy?: boolean;
+  /** What is seen where the promise holds. */
+  readonly holds: Seen;
+  readonly limits: readonly Limit<Seen>[];
+  /** Returns what was seen in each of the stage's cells. */
+  readonly play: (stage: Stage) => Promise<readonly Seen[]>;
+}
+
+/** Cells in which the promise ends early. */
+export interface Limit<Seen> {
+  readonly setups: readonly SetupName[];
+  /** Without it, both kinds. */
+  readonly kind?: ClientKind;
+  /** What the table says in place of "yes". */
+  readonly verdict: string;
+  /** The note below the table. */
+  readonly because: string;
+  readonly seen: Seen;
+}
+
+export interface Stage {
+  readonly cells: readonly Cell[];
+  readonly databases: readonly Database[];
+  /** One in front of each primary, behind the poolers and the stand-ins. */
+  readonly proxies: readonly TcpProxy[];
+}
+
+export interface Place {
+  readonly title: string;
+  readonly setup: SetupName;
+  readonly kind: ClientKind;
+}
+
+export const KINDS: readonly ClientKind[] = ["new", "warm"];
+
+/** In the order of `Stage.cells`. */
+export const PLACES: readonly Place[] = SETUPS.flatMap(({ name }) =>
+  KINDS.map((kind) => ({ title: `${name}, ${kind} client`, setup: name, kind }))
+);
+
+export function limitAt<Seen>(
+  { limits }: Row<Seen>,
+  { setup, kind }: Omit<Place, "title">,
+): Limit<Seen> | undefined {
+  return limits.find((limit) => limit.setups.includes(setup) && (limit.kind ?? kind) === kind);
+}
+
+/** Deploys every cell, lets it serve a first read while all is well, and plays the row. */
+export async function playRow<Seen>(ground: Ground, row: Row<Seen>): Promise<readonly Seen[]> {
+  await using opened = new AsyncDisposableStack();
+  const { options } = row;
+  const hasReplica = options.readPreference !== undefined;
+  const databases = Object.values(ground.databases);
+  const proxies = new Map<Database, TcpProxy>();
+  for (const database of databases) {
+    await database.replicate();
+    if (row.hasProxy) proxies.set(database, opened.use(await startProxy(database.primary.port)));
+  }
+  const cells: Cell[] = [];
+  for (const { name, dialect, deploy } of SETUPS) {
+    const database = ground.databases[dialect];
+    const primary = proxies.get(database) ?? database.primary;
+    const ports = hasReplica ? [primary.port, database.replica.port] : [primary.port];
+    for (const place of PLACES.filter(({ setup }) => setup === name)) {
+      const send = await deploy({ ground, dialect, kind: place.kind, ports, options, opened });
+      cells.push(new Cell(place.title, limitAt(row, place) === undefined, database, send));
+    }
+  }
+  const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
+  await inAll(cells, (cell) => cell.readUntil(healthy, () => cell.call({ read: newKey() })));
+  return await row.play({ cells, databases, proxies: [...proxies.values()] });
+}
+
+/** Does the work for all at once. After a failure it still waits for the others, so that none outlasts its row. */
+export async function inAll<T, R>(all: readonly T[], work: (one: T) => R): Promise<Awaited<R>[]> {
+  const running = all.map(async (one) => await work(one));
+  await Promise.allSettled(running);
+  return await Promise.all(running);
+}

@@ -1,0 +1,68 @@
+/** Three writes: one commits and loses its answer, one finds no server until its timeout, and one succeeds. */
+
+import { until } from "../../../support/cluster/mod.ts";
+import type { Outcome } from "../application.ts";
+import { type Cell, newKey } from "../cell.ts";
+import { inAll, type Row, type Stage } from "../row.ts";
+
+/** What the caller was told, beside what the primary has. */
+interface Write {
+  readonly executed: string;
+  readonly stored: number;
+}
+
+interface Sent {
+  readonly cell: Cell;
+  readonly key: string;
+  readonly outcome: Outcome;
+}
+
+/** By default the write would wait for 29 s. */
+const TIMEOUT_MS = 2_000;
+
+const LOST: Write = { executed: "unknown", stored: 1 };
+const ACKNOWLEDGED: Write = { executed: "yes", stored: 1 };
+
+export const writeOutcome: Row<readonly Write[]> = {
+  title: "says whether a write ran",
+  options: {},
+  hasProxy: true,
+  holds: [LOST, { executed: "no", stored: 0 }, ACKNOWLEDGED],
+  limits: [],
+  async play(stage) {
+    const { cells, proxies } = stage;
+    const lost = await loseAnswers(stage);
+    await inAll(proxies, (proxy) => proxy.behave({ kind: "refuse" }));
+    await until(() => proxies.every(({ open }) => open === 0), { what: "the connections' end" });
+    const unsent = await inAll(cells, (cell) => send(cell, { timeoutMs: TIMEOUT_MS }));
+    await inAll(proxies, (proxy) => proxy.behave({ kind: "pass" }));
+    const acknowledged = await inAll(cells, (cell) => send(cell));
+    // Counted last, so that a write that was repeated or delivered late shows.
+    const all = [...lost, ...unsent, ...acknowledged];
+    return await inAll(cells, (cell) => inAll(all.filter((sent) => sent.cell === cell), judge));
+  },
+};
+
+/** The writes wait in the server for a lock. Then they commit, and their connections break at the first byte back. */
+async function loseAnswers({ cells, databases, proxies }: Stage): Promise<readonly Sent[]> {
+  await using locks = new AsyncDisposableStack();
+  for (const database of databases) locks.use(await database.lockGate());
+  const sent = inAll(cells, (cell) => send(cell, { isGated: true }));
+  await until(async () => {
+    const counts = await inAll(databases, (database) => database.countGated());
+    return counts.reduce((sum, count) => sum + count) === cells.length;
+  }, { what: "every write to wait for the lock" });
+  await inAll(proxies, (proxy) => proxy.behave({ kind: "cut", afterBytes: 0 }, "existing"));
+  await locks.disposeAsync();
+  return await sent;
+}
+
+async function send(cell: Cell, how: { isGated?: true; timeoutMs?: number } = {}): Promise<Sent> {
+  const key = newKey();
+  return { cell, key, outcome: await cell.call({ write: key, ...how }) };
+}
+
+async function judge({ cell, key, outcome }: Sent): Promise<Write> {
+  const executed = typeof outcome === "object" && "executed" in outcome ? outcome.executed : "yes";
+  return { executed, stored: await cell.stored(key) };
+}
