@@ -40,9 +40,10 @@ const IS_REPLICA = { postgres: "pg_is_in_recovery()", mysql: "@@global.read_only
 /** Answers a request whose body is a `Call` with its `Outcome`. */
 export async function serve(db: Holdfast, dialect: Dialect, request: Request): Promise<Response> {
   const call: Call = await request.json();
-  const handler = async (_: Request): Promise<Response> =>
+  const handler = async (): Promise<Response> =>
     Response.json(await carryOut(db, dialect, call).catch(failureOf));
-  return await (call.hasSession ? sessionPerRequest(db, handler, { bookmark: "cookie" }) : handler)(
+  if (!call.hasSession) return await handler();
+  return await sessionPerRequest<[Request], Promise<Response>>(db, handler, { bookmark: "cookie" })(
     request,
   );
 }
@@ -57,7 +58,10 @@ async function carryOut(db: Holdfast, dialect: Dialect, call: Call): Promise<Out
   if (read === undefined) return "written";
   const text = `select ${IS_REPLICA[dialect]} as replica, count(*) as n from note where name = ?`;
   const { rows: [row] } = await db.query(text, [read], options);
-  return { server: Number(row?.["replica"]) === 1 ? "replica" : "primary", rows: Number(row?.["n"]) };
+  return {
+    server: Number(row?.["replica"]) === 1 ? "replica" : "primary",
+    rows: Number(row?.["n"]),
+  };
 }
 
 function failureOf(error: unknown): Failed {

@@ -1,5 +1,6 @@
 /** A real primary with a replica, of PostgreSQL and of MySQL, with the same faults for both. */
 
+import process from "node:process";
 import pg from "pg";
 import { createConnection } from "mysql2/promise";
 import {
@@ -25,8 +26,8 @@ export interface Database {
   readonly replica: Server;
   /** The replica goes on receiving changes, and applies none. */
   readonly pauseReplay: () => Promise<unknown>;
-  /** The replica receives nothing, so only a comparison with the primary shows its lag. */
-  readonly disconnectReplica: () => Promise<unknown>;
+  /** The replica receives nothing. PostgreSQL's does not notice that, and reports no lag itself. */
+  readonly stallStream: () => Promise<unknown>;
   /** Ends both of these, and waits until the replica has caught up. */
   readonly replicate: () => Promise<void>;
   /** Locks the table `gate` until the result is disposed. */
@@ -48,18 +49,19 @@ export async function postgresDatabase(cluster: Cluster): Promise<Database> {
     freeze: () => node.freeze(),
     thaw: () => node.thaw(),
   });
+  const signalWalSender = async (signal: NodeJS.Signals): Promise<void> => {
+    const senders = await primary.query<{ pid: number }>("select pid from pg_stat_replication");
+    for (const { pid } of senders) process.kill(pid, signal);
+  };
   return {
     primary: serverOf(primary),
     replica: serverOf(replica),
     pauseReplay: () => replica.query("select pg_wal_replay_pause()"),
-    async disconnectReplica() {
-      await replica.query("alter system set primary_conninfo = ''");
-      await replica.query("select pg_reload_conf()");
-      await cluster.mostAdvanced();
-    },
+    stallStream: () => signalWalSender("SIGSTOP"),
     async replicate() {
       await replica.query("select pg_wal_replay_resume()");
-      await cluster.follow(replica, primary);
+      await signalWalSender("SIGCONT");
+      await replica.waitStreamingFrom(primary);
       await cluster.waitCaughtUp();
     },
     async lockGate() {
@@ -87,7 +89,7 @@ export async function mysqlDatabase(pair: MysqlPair): Promise<Database> {
     primary: serverOf(primary),
     replica: serverOf(replica),
     pauseReplay: () => replica.query("stop replica sql_thread"),
-    disconnectReplica: () => replica.query("stop replica io_thread"),
+    stallStream: () => replica.query("stop replica io_thread"),
     async replicate() {
       // By itself it would reconnect only after a minute.
       await replica.query("stop replica");

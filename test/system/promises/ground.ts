@@ -31,7 +31,9 @@ export function whyNoGround(): string | undefined {
 
 export async function startGround(): Promise<Ground> {
   await using started = new AsyncDisposableStack();
-  const cluster = started.use(await startCluster({ replicas: 1 }));
+  // PostgreSQL's default, so that a replica does not notice a stalled stream while a row is played.
+  const settings = { wal_receiver_timeout: "60s" };
+  const cluster = started.use(await startCluster({ replicas: 1, settings }));
   const pair = started.adopt(await startMysql(), (it) => it.stop());
   const { url } = started.adopt(await startRedis(), (it) => it.stop());
   const redis = started.adopt(new Redis(url), (it) => it.disconnect());

@@ -3,13 +3,13 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { checkTable } from "../../../scripts/page-table.ts";
 import { type Ground, startGround, whyNoGround } from "./ground.ts";
-import { limitAt, PLACES, playRow } from "./row.ts";
+import { limitAt, PLACES, playRow, titleOf } from "./row.ts";
 import { ROWS, TABLES } from "./table.ts";
 
 const missing = whyNoGround();
 if (missing) console.error(missing);
 
-describe.skipIf(missing)(`holdfast ${missing ?? ""}`, () => {
+describe.skipIf(missing)(`a client ${missing ?? ""}`, () => {
   let ground: Ground;
   beforeAll(async () => {
     // Every client warns of every fault.
@@ -21,15 +21,13 @@ describe.skipIf(missing)(`holdfast ${missing ?? ""}`, () => {
   describe.each(ROWS.map((row) => [row.title, row] as const))("%s", (_, row) => {
     let seen: readonly unknown[];
     beforeAll(async () => {
-      const t = performance.now();
       seen = await playRow(ground, row);
-      console.log(row.title, performance.now() - t);
     });
 
     for (const [index, place] of PLACES.entries()) {
       const limit = limitAt(row, place);
-      test(`${place.title}: ${limit?.verdict ?? "yes"}`, () => {
-        expect(seen[index]).toEqual(limit?.seen ?? row.holds);
+      test(`${titleOf(place)}: ${limit?.verdict ?? "yes"}`, () => {
+        expect(seen[index]).toBeOneOf([...limit?.seen ?? [row.holds]]);
       });
     }
   });

@@ -4,7 +4,7 @@ import { startProxy, type TcpProxy } from "../../support/cluster/mod.ts";
 import { Cell, newKey } from "./cell.ts";
 import type { Database } from "./databases.ts";
 import type { Ground } from "./ground.ts";
-import { type ClientKind, type Deployment, type SetupName, SETUPS } from "./setups.ts";
+import { type ClientKind, type Deployment, type Setup, type SetupName, SETUPS } from "./setups.ts";
 
 export interface Row<Seen = unknown> {
   readonly title: string;
@@ -28,7 +28,8 @@ export interface Limit<Seen> {
   readonly verdict: string;
   /** The note below the table. */
   readonly because: string;
-  readonly seen: Seen;
+  /** What is seen there. Several, if a race decides. */
+  readonly seen: readonly Seen[];
 }
 
 export interface Stage {
@@ -38,24 +39,28 @@ export interface Stage {
   readonly proxies: readonly TcpProxy[];
 }
 
+/** Which cell of a row. */
 export interface Place {
-  readonly title: string;
-  readonly setup: SetupName;
+  readonly setup: Setup;
   readonly kind: ClientKind;
 }
 
 export const KINDS: readonly ClientKind[] = ["new", "warm"];
 
 /** In the order of `Stage.cells`. */
-export const PLACES: readonly Place[] = SETUPS.flatMap(({ name }) =>
-  KINDS.map((kind) => ({ title: `${name}, ${kind} client`, setup: name, kind }))
+export const PLACES: readonly Place[] = SETUPS.flatMap((setup) =>
+  KINDS.map((kind) => ({ setup, kind }))
 );
+
+export function titleOf({ setup, kind }: Place): string {
+  return `${setup.name}, ${kind} client`;
+}
 
 export function limitAt<Seen>(
   { limits }: Row<Seen>,
-  { setup, kind }: Omit<Place, "title">,
+  { setup, kind }: Place,
 ): Limit<Seen> | undefined {
-  return limits.find((limit) => limit.setups.includes(setup) && (limit.kind ?? kind) === kind);
+  return limits.find((limit) => limit.setups.includes(setup.name) && (limit.kind ?? kind) === kind);
 }
 
 /** Deploys every cell, lets it serve a first read while all is well, and plays the row. */
@@ -69,16 +74,14 @@ export async function playRow<Seen>(ground: Ground, row: Row<Seen>): Promise<rea
     await database.replicate();
     if (row.hasProxy) proxies.set(database, opened.use(await startProxy(database.primary.port)));
   }
-  const cells: Cell[] = [];
-  for (const { name, dialect, deploy } of SETUPS) {
+  const cells = await inAll(PLACES, async (place) => {
+    const { setup: { dialect, deploy }, kind } = place;
     const database = ground.databases[dialect];
     const primary = proxies.get(database) ?? database.primary;
     const ports = hasReplica ? [primary.port, database.replica.port] : [primary.port];
-    for (const place of PLACES.filter(({ setup }) => setup === name)) {
-      const send = await deploy({ ground, dialect, kind: place.kind, ports, options, opened });
-      cells.push(new Cell(place.title, limitAt(row, place) === undefined, database, send));
-    }
-  }
+    const send = await deploy({ ground, dialect, kind, ports, options, opened });
+    return new Cell(titleOf(place), limitAt(row, place) === undefined, database, send);
+  });
   const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
   await inAll(cells, (cell) => cell.readUntil(healthy, () => cell.call({ read: newKey() })));
   return await row.play({ cells, databases, proxies: [...proxies.values()] });

@@ -82,7 +82,7 @@ async function behindHyperdrive({ kind, ports, options, opened }: Deployment): P
   }
   const workerd = opened.use(
     await startWorkerd({
-      entry: new URL("worker.ts", import.meta.url),
+      entry: new URL("hyperdrive-worker.ts", import.meta.url),
       objects: ["Coordinator"],
       hyperdrives,
       bindings: { options: options as Json, isWarm: kind === "warm" },
@@ -108,7 +108,9 @@ function atNeonOverTcp(deployment: Deployment): Send {
 
 async function atPlanetscale(deployment: Deployment): Promise<Send> {
   const { ground: { pair }, ports: [port = 0, replicaPort], opened } = deployment;
-  const double = opened.use(await startPlanetscale({ ...pair, primary: { ...pair.primary, port } }));
+  const double = opened.use(
+    await startPlanetscale({ ...pair, primary: { ...pair.primary, port } }),
+  );
   double.tracker = opened.use(new ReplicationTracker(pair.replica));
   const urls = replicaPort === undefined ? [double.url()] : [double.url(), double.url(READER)];
   return inNode(deployment, (options) => connectPlanetscale(urls, options));

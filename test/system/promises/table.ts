@@ -8,7 +8,7 @@ import { ownWrites } from "./rows/own-writes.ts";
 import { restart } from "./rows/restart.ts";
 import { stoppedReplica } from "./rows/stopped-replica.ts";
 import { writeOutcome } from "./rows/write-outcome.ts";
-import { type SetupName, SETUPS } from "./setups.ts";
+import { type Setup, SETUPS } from "./setups.ts";
 
 export const ROWS: readonly Row[] = [
   restart,
@@ -27,7 +27,7 @@ function markOf(limit: Limit<unknown>): string {
 }
 
 /** One verdict if both kinds of client have the same. */
-function verdictOf(row: Row, setup: SetupName): string {
+function verdictOf(row: Row, setup: Setup): string {
   const verdicts = KINDS.map((kind) => {
     const limit = limitAt(row, { setup, kind });
     return limit === undefined ? "yes" : `${limit.verdict} ${markOf(limit)}`;
@@ -41,8 +41,8 @@ const place = { page: "docs/matrix.md", script: "test/system/promises/table.ts" 
 export const TABLES: readonly PageTable[] = [{
   ...place,
   name: "promises",
-  head: ["holdfast", ...SETUPS.map(({ name }) => name)],
-  rows: ROWS.map((row) => [row.title, ...SETUPS.map(({ name }) => verdictOf(row, name))]),
+  head: ["A client", ...SETUPS.map(({ name }) => name)],
+  rows: ROWS.map((row) => [row.title, ...SETUPS.map((setup) => verdictOf(row, setup))]),
 }, {
   ...place,
   name: "limits",
@@ -50,4 +50,6 @@ export const TABLES: readonly PageTable[] = [{
   rows: LIMITS.map((limit) => [markOf(limit), limit.because]),
 }];
 
-if (import.meta.main) { for (const table of TABLES) writeOrCheck(table); }
+if (import.meta.main) {
+  for (const table of TABLES) writeOrCheck(table);
+}

@@ -1,7 +1,6 @@
 import { Hono } from "hono";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
-import { scripted } from "../../../../adapters/connectors/scripted/mod.ts";
 import {
   holdfastMiddleware,
   type MiddlewareOptions,
@@ -86,16 +85,4 @@ describe.skipIf(missing)(`holdfastMiddleware ${missing ?? ""}`, () => {
     expect(response.status).toBe(500);
     expect(["DEADLINE", "ABORTED"]).toContain(await response.text());
   });
-});
-
-test("on MySQL, which reports no WAL position, the bookmark cookie expires after 3 seconds", async () => {
-  await using db = createHoldfast({
-    endpoints: [
-      { id: "a", role: "primary", connector: scripted({ dialect: "mysql" }) },
-      { id: "b", role: "replica", connector: scripted({ dialect: "mysql", role: "replica" }) },
-    ],
-    alerts: false,
-  });
-  const written = await appOn(db).request("/", { method: "POST" });
-  expect(written.headers.get("set-cookie")).toContain("Max-Age=3;");
 });

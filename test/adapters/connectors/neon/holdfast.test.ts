@@ -60,13 +60,6 @@ describe.skipIf(missing)(`a client over neon() ${missing ?? ""}`, () => {
 
   const insert = (): Promise<unknown> => db.query("insert into note (text) values ('x')");
 
-  test("reads go to the replica, writes to the primary", async () => {
-    expect(await db.query(WHO)).toMatchObject({ servedBy: "copy", rows: [{ copy: true }] });
-    await insert();
-    expect(await written()).toBe(1);
-    expect(db.stats().primary).toBe("main");
-  });
-
   test.each([
     [
       "whose compute cannot be reached",

@@ -297,7 +297,7 @@ export class Double implements AsyncDisposable {
 }
 
 /** mysql2 marks an error as fatal if it could not reach the server. */
-function refusedIfFatal(error: { readonly fatal?: boolean }): "refused" {
+function refusedIfFatal(error: Error & { readonly fatal?: boolean }): "refused" {
   if (error.fatal !== true) throw error;
   return "refused";
 }

@@ -31,7 +31,10 @@ export class ReplicationTracker implements Disposable {
     const values = Object.values(row);
     return {
       fields: Object.keys(row).map((name) => ({ name, type: "VARCHAR", charset: 33 })),
-      rows: [{ lengths: values.map(({ length }) => String(length)), values: btoa(values.join("")) }],
+      rows: [{
+        lengths: values.map(({ length }) => String(length)),
+        values: btoa(values.join("")),
+      }],
     };
   }
 
@@ -41,7 +44,9 @@ export class ReplicationTracker implements Disposable {
     if (row === undefined) return "-1";
     const seconds = row["Seconds_Behind_Source"] ?? row["Seconds_Behind_Master"];
     const now = performance.now();
-    if (seconds !== undefined && seconds !== null) this.#known = { seconds: Number(seconds), at: now };
+    if (seconds !== undefined && seconds !== null) {
+      this.#known = { seconds: Number(seconds), at: now };
+    }
     if (this.#known === undefined) return "NULL";
     return String(this.#known.seconds + Math.floor((now - this.#known.at) / 1_000));
   }

@@ -1,4 +1,4 @@
-/** The replica loses its primary. A key is written, and read until the replica is too far behind to lack it. */
+/** The replica receives nothing more. A key is written, and read until the replica is too far behind to lack it. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { OPTION_TABLE } from "../../../../mod.ts";
@@ -17,7 +17,7 @@ export const maxLag: Row<Outcome> = {
   holds: { server: "primary", rows: 1 },
   limits: [],
   async play({ cells, databases }) {
-    await inAll(databases, (database) => database.disconnectReplica());
+    await inAll(databases, (database) => database.stallStream());
     return await inAll(cells, async (cell) => {
       const key = newKey();
       await cell.write(key);

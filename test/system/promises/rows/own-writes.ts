@@ -28,9 +28,9 @@ export const ownWrites: Row<Seen> = {
   limits: [{
     setups: ["PlanetScale"],
     verdict: `for ${LATER_S} s`,
-    because: "PlanetScale reports no replication position, so the cookie only sends reads to the " +
-      `primary, and expires after ${LATER_S} s. A replica that lags more serves stale rows.`,
-    seen: { sameRequest: FRESH, nextRequest: FRESH, later: STALE },
+    because: "PlanetScale reports no replication position. The cookie sends reads to the primary " +
+      `and expires after ${LATER_S} s; then a replica serves them, even if it lacks the write.`,
+    seen: [{ sameRequest: FRESH, nextRequest: FRESH, later: STALE }],
   }],
   async play({ cells, databases }) {
     await inAll(databases, (database) => database.pauseReplay());
@@ -60,6 +60,7 @@ async function visit(cell: Cell) {
 }
 
 function cookieOf({ headers }: Response): Cookie {
-  const [, pair = "", maxAgeS = 0] = /^([^;]+); Max-Age=(\d+)/.exec(headers.get("set-cookie") ?? "") ?? [];
+  const [, pair = "", maxAgeS = 0] =
+    /^([^;]+); Max-Age=(\d+)/.exec(headers.get("set-cookie") ?? "") ?? [];
   return { pair, maxAgeS: Number(maxAgeS) };
 }

@@ -21,14 +21,24 @@ interface Sent {
 const TIMEOUT_MS = 2_000;
 
 const LOST: Write = { executed: "unknown", stored: 1 };
+const UNSENT: Write = { executed: "no", stored: 0 };
 const ACKNOWLEDGED: Write = { executed: "yes", stored: 1 };
 
 export const writeOutcome: Row<readonly Write[]> = {
   title: "says whether a write ran",
   options: {},
   hasProxy: true,
-  holds: [LOST, { executed: "no", stored: 0 }, ACKNOWLEDGED],
-  limits: [],
+  holds: [LOST, UNSENT, ACKNOWLEDGED],
+  limits: [{
+    setups: ["Transaction pooler"],
+    kind: "warm",
+    verdict: "partly",
+    because:
+      "A pooler without a server can take a write and hold it. If the call times out then, " +
+      'it says `executed: "unknown"`, although the write never ran.',
+    // PgBouncer refuses it instead if a health check came first, and has found the server down.
+    seen: [[LOST, { executed: "unknown", stored: 0 }, ACKNOWLEDGED], [LOST, UNSENT, ACKNOWLEDGED]],
+  }],
   async play(stage) {
     const { cells, proxies } = stage;
     const lost = await loseAnswers(stage);
