@@ -37,6 +37,11 @@ export const SCHEMA: readonly string[] = [
 
 const IS_REPLICA = { postgres: "pg_is_in_recovery()", mysql: "@@global.read_only" };
 
+/** A key that has no row, and that no cache has seen. */
+export function newKey(): string {
+  return crypto.randomUUID();
+}
+
 /** Answers a request whose body is a `Call` with its `Outcome`. */
 export async function serve(db: Holdfast, dialect: Dialect, request: Request): Promise<Response> {
   const call: Call = await request.json();

@@ -8,14 +8,11 @@ import type { Send } from "./setups.ts";
 
 export class Cell {
   readonly title: string;
-  /** Whether the table says that the row's promise holds here. */
-  readonly isPromised: boolean;
   readonly #database: Database;
   readonly #send: Send;
 
-  constructor(title: string, isPromised: boolean, database: Database, send: Send) {
+  constructor(title: string, database: Database, send: Send) {
     this.title = title;
-    this.isPromised = isPromised;
     this.#database = database;
     this.#send = send;
   }
@@ -49,9 +46,4 @@ export class Cell {
   async stored(key: string): Promise<number> {
     return (await this.#database.primary.query(`select 1 from note where name = '${key}'`)).length;
   }
-}
-
-/** A key that has no row, and that no cache has seen. */
-export function newKey(): string {
-  return crypto.randomUUID();
 }

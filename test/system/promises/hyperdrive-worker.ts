@@ -21,21 +21,23 @@ const env = bindings as {
   Coordinator: CoordinatorNamespace;
   options: ClientOptions;
   isWarm: boolean;
+  hasMonitor: boolean;
 };
 
 const servers = env.SERVER_1 === undefined ? env.SERVER_0 : [env.SERVER_0, env.SERVER_1];
 
-function newClient(): Holdfast {
+function openOnStore(): Holdfast {
   return connect(servers, { ...env.options, store: durableObject(env.Coordinator) });
 }
 
-const Base: CoordinatorClass<object, DurableObject> = coordinator(newClient(), DurableObject);
+const onStore = openOnStore();
+const Base: CoordinatorClass<object, DurableObject> = coordinator(onStore, DurableObject);
 export class Coordinator extends Base {}
 
-const warm = env.isWarm ? connect(servers, env.options) : undefined;
+const warm = env.hasMonitor ? onStore : connect(servers, env.options);
 
 export default {
   fetch(request: Request): Promise<Response> {
-    return serve(warm ?? newClient(), "postgres", request);
+    return serve(env.isWarm ? warm : openOnStore(), "postgres", request);
   },
 };

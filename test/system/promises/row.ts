@@ -1,7 +1,8 @@
 /** A row of the table, and how all of its cells are played under one fault. */
 
 import { startProxy, type TcpProxy } from "../../support/cluster/mod.ts";
-import { Cell, newKey } from "./cell.ts";
+import { newKey } from "./application.ts";
+import { Cell } from "./cell.ts";
 import type { Database } from "./databases.ts";
 import type { Ground } from "./ground.ts";
 import { type ClientKind, type Deployment, type Setup, type SetupName, SETUPS } from "./setups.ts";
@@ -37,6 +38,8 @@ export interface Stage {
   readonly databases: readonly Database[];
   /** One in front of each primary, behind the poolers and the stand-ins. */
   readonly proxies: readonly TcpProxy[];
+  /** Deploys a cell once more, with `Deployment.hasMonitor`. */
+  readonly openWithMonitor: (place: Place) => Promise<Cell>;
 }
 
 /** Which cell of a row. */
@@ -74,17 +77,23 @@ export async function playRow<Seen>(ground: Ground, row: Row<Seen>): Promise<rea
     await database.replicate();
     if (row.hasProxy) proxies.set(database, opened.use(await startProxy(database.primary.port)));
   }
-  const cells = await inAll(PLACES, async (place) => {
+  const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
+  const open = async (place: Place, hasMonitor = false): Promise<Cell> => {
     const { setup: { dialect, deploy }, kind } = place;
     const database = ground.databases[dialect];
     const primary = proxies.get(database) ?? database.primary;
     const ports = hasReplica ? [primary.port, database.replica.port] : [primary.port];
-    const send = await deploy({ ground, dialect, kind, ports, options, opened });
-    return new Cell(titleOf(place), limitAt(row, place) === undefined, database, send);
+    const send = await deploy({ ground, dialect, kind, hasMonitor, ports, options, opened });
+    const cell = new Cell(titleOf(place), database, send);
+    await cell.readUntil(healthy, () => cell.call({ read: newKey() }));
+    return cell;
+  };
+  return await row.play({
+    cells: await inAll(PLACES, open),
+    databases,
+    proxies: [...proxies.values()],
+    openWithMonitor: (place) => open(place, true),
   });
-  const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
-  await inAll(cells, (cell) => cell.readUntil(healthy, () => cell.call({ read: newKey() })));
-  return await row.play({ cells, databases, proxies: [...proxies.values()] });
 }
 
 /** Does the work for all at once. After a failure it still waits for the others, so that none outlasts its row. */

@@ -14,7 +14,7 @@ import { ReplicationTracker } from "../../adapters/connectors/planetscale/replic
 import { startDouble as startHyperdrive } from "../../adapters/connectors/postgres/hyperdrive/double.ts";
 import { startPooler } from "../../support/cluster/mod.ts";
 import { type Json, startWorkerd } from "../workerd/workerd.ts";
-import { type Dialect, serve } from "./application.ts";
+import { type Call, type Dialect, newKey, serve } from "./application.ts";
 import type { Ground } from "./ground.ts";
 
 /** `new`: each request has a client of its own, and all of them have one store. `warm`: one client, without a store. */
@@ -25,6 +25,8 @@ export interface Deployment {
   readonly ground: Ground;
   readonly dialect: Dialect;
   readonly kind: ClientKind;
+  /** The clients, warm ones too, share a store with something that stays: the coordinator, or a process in use. */
+  readonly hasMonitor: boolean;
   /** The primary's, and the replica's if the row has one. */
   readonly ports: readonly number[];
   readonly options: Pick<ClientOptions, "readPreference">;
@@ -75,7 +77,8 @@ async function behindPgBouncer(deployment: Deployment): Promise<Send> {
 }
 
 /** The stand-in's cache is on, as Hyperdrive's is by default. */
-async function behindHyperdrive({ kind, ports, options, opened }: Deployment): Promise<Send> {
+async function behindHyperdrive(deployment: Deployment): Promise<Send> {
+  const { kind, hasMonitor, ports, options, opened } = deployment;
   const hyperdrives: Record<string, string> = {};
   for (const [index, port] of ports.entries()) {
     hyperdrives[`SERVER_${index}`] = opened.use(await startHyperdrive(port)).connectionString;
@@ -85,7 +88,7 @@ async function behindHyperdrive({ kind, ports, options, opened }: Deployment): P
       entry: new URL("hyperdrive-worker.ts", import.meta.url),
       objects: ["Coordinator"],
       hyperdrives,
-      bindings: { options: options as Json, isWarm: kind === "warm" },
+      bindings: { options: options as Json, isWarm: kind === "warm", hasMonitor },
     }),
   );
   return (init) => workerd.fetch("/", init);
@@ -121,16 +124,23 @@ function urlsOf({ ground, ports }: Deployment): string[] {
 }
 
 function inNode(deployment: Deployment, open: (options: ClientOptions) => Holdfast): Send {
-  const { ground, dialect, kind, options, opened } = deployment;
-  const requestOf = (init: RequestInit): Request => new Request("https://shop.test/", init);
-  if (kind === "warm") {
-    const db = opened.use(open(options));
-    return (init) => serve(db, dialect, requestOf(init));
-  }
+  const { ground, dialect, kind, hasMonitor, options, opened } = deployment;
+  const send = (db: Holdfast, init: RequestInit): Promise<Response> =>
+    serve(db, dialect, new Request("https://shop.test/", init));
   const key = crypto.randomUUID();
+  const openOnStore = (): Holdfast =>
+    open({ ...options, store: redisStore({ client: viaIoredis(ground.redis), key }) });
+  if (kind === "warm") {
+    const db = opened.use(hasMonitor ? openOnStore() : open(options));
+    return (init) => send(db, init);
+  }
+  const monitor = hasMonitor ? opened.use(openOnStore()) : undefined;
   return async (init) => {
-    const store = redisStore({ client: viaIoredis(ground.redis), key });
-    await using db = open({ ...options, store });
-    return await serve(db, dialect, requestOf(init));
+    if (monitor !== undefined) {
+      const call: Call = { write: newKey(), read: newKey() };
+      await send(monitor, { method: "POST", body: JSON.stringify(call) });
+    }
+    await using db = openOnStore();
+    return await send(db, init);
   };
 }

@@ -1,7 +1,7 @@
 /** The table of promises in docs/matrix.md. As a program it writes the table; `promises.test.ts` plays it. */
 
 import { type PageTable, writeOrCheck } from "../../../scripts/page-table.ts";
-import { KINDS, type Limit, limitAt, type Row } from "./row.ts";
+import { KINDS, limitAt, type Row } from "./row.ts";
 import { deadReplica, frozenReplica } from "./rows/lost-replica.ts";
 import { maxLag } from "./rows/max-lag.ts";
 import { ownWrites } from "./rows/own-writes.ts";
@@ -20,17 +20,17 @@ export const ROWS: readonly Row[] = [
   writeOutcome,
 ];
 
-const LIMITS: readonly Limit<unknown>[] = ROWS.flatMap(({ limits }) => limits);
+const NOTES = [...new Set(ROWS.flatMap(({ limits }) => limits.map(({ because }) => because)))];
 
-function markOf(limit: Limit<unknown>): string {
-  return `[${LIMITS.indexOf(limit) + 1}]`;
+function markOf(note: string): string {
+  return `[${NOTES.indexOf(note) + 1}]`;
 }
 
 /** One verdict if both kinds of client have the same. */
 function verdictOf(row: Row, setup: Setup): string {
   const verdicts = KINDS.map((kind) => {
     const limit = limitAt(row, { setup, kind });
-    return limit === undefined ? "yes" : `${limit.verdict} ${markOf(limit)}`;
+    return limit === undefined ? "yes" : `${limit.verdict} ${markOf(limit.because)}`;
   });
   if (new Set(verdicts).size === 1) return String(verdicts[0]);
   return KINDS.map((kind, index) => `${kind}: ${verdicts[index]}`).join("; ");
@@ -47,7 +47,7 @@ export const TABLES: readonly PageTable[] = [{
   ...place,
   name: "limits",
   head: ["Note", "Where the promise ends"],
-  rows: LIMITS.map((limit) => [markOf(limit), limit.because]),
+  rows: NOTES.map((note) => [markOf(note), note]),
 }];
 
 if (import.meta.main) {

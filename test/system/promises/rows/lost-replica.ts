@@ -1,7 +1,6 @@
 /** The replica that serves the reads dies or freezes. The first read meets the fault, and the second follows it. */
 
-import type { Outcome } from "../application.ts";
-import { newKey } from "../cell.ts";
+import { newKey, type Outcome } from "../application.ts";
 import type { Server } from "../databases.ts";
 import { inAll, type Row } from "../row.ts";
 

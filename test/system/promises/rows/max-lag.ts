@@ -2,8 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { OPTION_TABLE } from "../../../../mod.ts";
-import type { Outcome } from "../application.ts";
-import { newKey } from "../cell.ts";
+import { newKey, type Outcome } from "../application.ts";
 import { inAll, type Row } from "../row.ts";
 
 const MAX_LAG_MS = 2_000;

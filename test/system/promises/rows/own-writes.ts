@@ -1,8 +1,8 @@
 /** A visitor writes while the replica replays nothing, and reads in the same request, in the next, and 3 s later. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Outcome } from "../application.ts";
-import { type Cell, newKey } from "../cell.ts";
+import { newKey, type Outcome } from "../application.ts";
+import type { Cell } from "../cell.ts";
 import { inAll, type Row } from "../row.ts";
 
 const LATER_S = 3;

@@ -1,8 +1,8 @@
 /** The only server stops under a series of reads. A read and a write begin, and the server starts again. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Outcome } from "../application.ts";
-import { type Cell, newKey } from "../cell.ts";
+import { newKey, type Outcome } from "../application.ts";
+import type { Cell } from "../cell.ts";
 import { inAll, type Row } from "../row.ts";
 
 /** Far longer than a call's retries last without the wait. */

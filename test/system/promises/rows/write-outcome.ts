@@ -1,8 +1,8 @@
 /** Three writes: one commits and loses its answer, one finds no server until its timeout, and one succeeds. */
 
 import { until } from "../../../support/cluster/mod.ts";
-import type { Outcome } from "../application.ts";
-import { type Cell, newKey } from "../cell.ts";
+import { newKey, type Outcome } from "../application.ts";
+import type { Cell } from "../cell.ts";
 import { inAll, type Row, type Stage } from "../row.ts";
 
 /** What the caller was told, beside what the primary has. */
