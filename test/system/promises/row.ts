@@ -66,7 +66,10 @@ export function limitAt<Seen>(
   return limits.find((limit) => limit.setups.includes(setup.name) && (limit.kind ?? kind) === kind);
 }
 
-/** Deploys every cell, lets it serve a first read while all is well, and plays the row. */
+/** One would do, but on a busy machine a new client can end without having reached its store in time. */
+const HEALTHY_READS = 3;
+
+/** Deploys every cell, lets it serve reads while all is well, and plays the row. */
 export async function playRow<Seen>(ground: Ground, row: Row<Seen>): Promise<readonly Seen[]> {
   await using opened = new AsyncDisposableStack();
   const { options } = row;
@@ -77,22 +80,27 @@ export async function playRow<Seen>(ground: Ground, row: Row<Seen>): Promise<rea
     await database.replicate();
     if (row.hasProxy) proxies.set(database, opened.use(await startProxy(database.primary.port)));
   }
-  const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
-  const open = async (place: Place, hasMonitor = false): Promise<Cell> => {
+  const deployAt = async (place: Place, hasMonitor = false): Promise<Cell> => {
     const { setup: { dialect, deploy }, kind } = place;
     const database = ground.databases[dialect];
     const primary = proxies.get(database) ?? database.primary;
     const ports = hasReplica ? [primary.port, database.replica.port] : [primary.port];
     const send = await deploy({ ground, dialect, kind, hasMonitor, ports, options, opened });
-    const cell = new Cell(titleOf(place), database, send);
-    await cell.readUntil(healthy, () => cell.call({ read: newKey() }));
+    return new Cell(titleOf(place), database, send);
+  };
+  const healthy = { server: hasReplica ? "replica" : "primary", rows: 0 } as const;
+  const use = async (cell: Cell): Promise<Cell> => {
+    for (let i = 0; i < HEALTHY_READS; i++) {
+      await cell.readUntil(healthy, () => cell.call({ read: newKey() }));
+    }
     return cell;
   };
+  const cells = await inAll(PLACES, deployAt);
   return await row.play({
-    cells: await inAll(PLACES, open),
+    cells: await inAll(cells, use),
     databases,
     proxies: [...proxies.values()],
-    openWithMonitor: (place) => open(place, true),
+    openWithMonitor: async (place) => await use(await deployAt(place, true)),
   });
 }
 
