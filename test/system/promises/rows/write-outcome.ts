@@ -40,10 +40,12 @@ export const writeOutcome: Row<readonly Write[]> = {
     seen: [[LOST, { executed: "unknown", stored: 0 }, ACKNOWLEDGED], [LOST, UNSENT, ACKNOWLEDGED]],
   }],
   async play(stage) {
-    const { cells, proxies } = stage;
+    const { cells, databases, proxies } = stage;
     const lost = await loseAnswers(stage);
     await inAll(proxies, (proxy) => proxy.behave({ kind: "refuse" }));
     await until(() => proxies.every(({ open }) => open === 0), { what: "the connections' end" });
+    // A write on a connection whose end has not been read yet would be ambiguous. Any round trip lets this process read it.
+    await inAll(databases, ({ primary }) => primary.query("select 1"));
     const unsent = await inAll(cells, (cell) => send(cell, { timeoutMs: TIMEOUT_MS }));
     await inAll(proxies, (proxy) => proxy.behave({ kind: "pass" }));
     const acknowledged = await inAll(cells, (cell) => send(cell));
