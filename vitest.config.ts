@@ -7,7 +7,7 @@ import { needsOwnProcess } from "./test/support/isolation.ts";
 import { IS_SHORT, LONG_FILES } from "./test/support/short.ts";
 
 const LONG =
-  /\/test\/(system\/(soak|matrix|faults|chaos|platforms|simulation)|package\/(docs|examples|next))\//;
+  /\/test\/(system\/(soak|matrix|promises|faults|chaos|platforms|simulation)|package\/(docs|examples|next))\//;
 
 /**
  * Starts each project's slow suites first. By default small files start last, and these would then run alone for

@@ -35,7 +35,7 @@ export const SCHEMA: readonly string[] = [
   "insert into gate values (1)",
 ];
 
-const IS_REPLICA = { postgres: "pg_is_in_recovery()", mysql: "@@global.read_only" };
+const IS_REPLICA = { postgres: "pg_is_in_recovery()", mysql: "@@server_id = 2" };
 
 /** A key that has no row, and that no cache has seen. */
 export function newKey(): string {

@@ -34,10 +34,12 @@ export const writeOutcome: Row<readonly Write[]> = {
     kind: "warm",
     verdict: "partly",
     because:
-      "A pooler without a server can take a write and hold it. If the call times out then, " +
-      'it says `executed: "unknown"`, although the write never ran.',
+      "A pooler without a server can take a write and hold it, and run it after the call's " +
+      'timeout. So that call says `executed: "unknown"`, where over TCP it says `"no"`.',
     // PgBouncer refuses it instead if a health check came first, and has found the server down.
-    seen: [[LOST, { executed: "unknown", stored: 0 }, ACKNOWLEDGED], [LOST, UNSENT, ACKNOWLEDGED]],
+    seen: [{ executed: "unknown", stored: 0 }, { executed: "unknown", stored: 1 }, UNSENT].map(
+      (held) => [LOST, held, ACKNOWLEDGED],
+    ),
   }],
   async play(stage) {
     const { cells, databases, proxies } = stage;
