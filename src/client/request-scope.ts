@@ -176,11 +176,13 @@ export class RequestScope implements IoScope {
   }
 
   #maxOf({ serviceTimes, connector }: EndpointState): number {
-    // A fetch has no login that a shared connection would save.
-    if (usesFetch(connector)) return serviceTimes.limits.max;
+    // A fetch has no login that a shared connection would save. But if a frozen server held all pending fetches, no call
+    // could reach another one.
+    const maxFetches = this.client.endpoints.size > 1 ? MAX_PENDING_FETCHES - 1 : Infinity;
+    const perSession = usesFetch(connector) ? maxFetches : MAX_CONNECTIONS_PER_ENDPOINT;
     // The calls of a Durable Object make a session each, and must not wait for the connections of one.
     const sessions = Math.max(1, this.#sessionCount);
-    return Math.min(MAX_CONNECTIONS_PER_ENDPOINT * sessions, serviceTimes.limits.max);
+    return Math.min(perSession * sessions, serviceTimes.limits.max);
   }
 
   #open(endpoint: EndpointState): RequestPool {

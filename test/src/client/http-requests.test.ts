@@ -90,6 +90,12 @@ test.each([2, 25])("pool.max: %i is their limit", async (max) => {
   expect(sent.most).toBe(max);
 });
 
+test("with several endpoints they are five, which leaves room for a check or a copy", async () => {
+  const { sent, together } = httpStage({ readPreference: "secondaryPreferred" });
+  await together(10, "select 1");
+  expect(sent.most).toBe(5);
+});
+
 test("the calls of a pool object go three at a time: all requests share its connections", async () => {
   const { sent, together } = httpStage({}, { traits: { hasPoolObject: true } });
   await together(10, "select 1");
@@ -106,9 +112,13 @@ test("a health check that Cloudflare queues behind slow statements does not fail
 });
 
 test.each([1, 8])("%i reads leave a frozen replica, which becomes suspect", async (count) => {
-  const { db, b, together } = httpStage({ readPreference: "secondaryPreferred" });
+  const { db, b, together } = httpStage({ readPreference: "secondaryPreferred" }, {
+    limit: cloudflareLimit(),
+  });
   await together(1, "select 1");
-  b.condition = "silent";
+  // Over HTTP a connect sends nothing: the statement is what hangs.
+  const connect = b.connect.bind(b);
+  b.connect = async (terms) => Object.assign(await connect(terms), { deaf: true });
   const results = await together(count, "select 1");
   expect(new Set(results.map(({ servedBy }) => servedBy))).toEqual(new Set(["a"]));
   await place.clock.advance(5_000);

@@ -46,7 +46,7 @@ export class Report {
 
   rows(summaries: readonly Summary[]): void {
     if (summaries.length === 0) return;
-    this.heading("For the first table of docs/matrix.md:\n");
+    this.heading("For the table of hosts in docs/matrix.md:\n");
     for (const summary of summaries) console.log(rowOf(this.#target, summary, new Date()));
   }
 }
