@@ -105,20 +105,27 @@ export class HedgedRead<R> implements OverdueListener {
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
-    let lookAt = now + watcher.look(now, isBrief);
+    const lookAt = now + watcher.look(now, isBrief);
     if (decision === "leave") return lookAt;
     const delayMs = this.#delayMs ?? Infinity;
     if (isLast && [...running.values()].every(({ finding }) => finding !== "slow")) {
       const afterMs = Math.round(now - this.#first.waitsSince);
       const isCopied = mayCopy && actOn(watcher.finding, current, { mayCopy }) === "copy" &&
         this.#send(isBrief ? amongAwake : view, afterMs, true);
-      if (!isCopied && running.size === 1 && actOn(watcher.finding, current) === "wait") {
-        lookAt = Math.min(lookAt, now + watcher.limitSilence(now));
-      }
-    } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
-    else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
+      this.#delayMs = undefined;
+      return isCopied ? lookAt : Math.min(lookAt, this.#withoutCopy(current, now));
+    }
+    if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
+    if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;
     return lookAt;
+  }
+
+  /** A late read has got no copy: gives it up if that is due, unless other attempts run. Returns when to look again. */
+  #withoutCopy(current: Attempt<R>, now: number): number {
+    const { watcher } = current.timer;
+    const goesOn = this.#running?.size === 1 && actOn(watcher.finding, current) === "wait";
+    return goesOn ? now + watcher.limitSilence(now) : Infinity;
   }
 
   #send(view: Operation, afterMs: number, isSilent: boolean): boolean {

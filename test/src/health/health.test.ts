@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { RetryStrategy } from "../../../src/call/rules/retry-strategy.ts";
 import { caught, sqlError, type Stage, stage, told } from "../../support/stage/mod.ts";
-import { measurements, questions, readFor, statsOf, watched } from "../../support/stage/watch.ts";
+import { measurements, readFor, statsOf, watched } from "../../support/stage/watch.ts";
 
 const ONCE = { execution: { retry: RetryStrategy.none() } };
 

@@ -184,9 +184,9 @@ describe("the coordinator", () => {
       const { store, events, restart } = scene({ endpoints });
       async function call(text: string): Promise<string> {
         const db = createHoldfast({ endpoints, store, readPreference: "secondaryPreferred" });
-        const served = db.query(text).finally(() => db.close());
+        const served = db.query(text).then(({ servedBy }) => db.close().then(() => servedBy));
         await pass(500);
-        return (await served).servedBy;
+        return await served;
       }
       /** Who served the last read, and whom the coordinator has checked. It is evicted every ten seconds. */
       async function traffic(seconds: number, writes: boolean) {

@@ -302,14 +302,17 @@ describe("among databases that scale to zero", () => {
       async (wakeMs) => {
         const s = await sleeping();
         for (const one of [s.a, s.b, s.c]) wakesIn(one, wakeMs, transport);
-        await s.clock.runUntil(s.db.query(READ));
+        // Over TCP the first login times out, and the read goes round the servers.
+        const limitMs = transport === "http" ? wakeMs + 100 : 30_000;
+        expect((await s.clock.runUntil(s.db.query(READ), limitMs)).rows).toHaveLength(1);
       },
     );
 
     test("the last attempt of a read that may not be copied waits for its server", async () => {
       const s = await sleeping();
       for (const one of [s.a, s.b, s.c]) wakesIn(one, 14_000, transport);
-      await s.clock.runUntil(s.db.query(READ, [], { hedge: false }));
+      const { rows } = await s.clock.runUntil(s.db.query(READ, [], { hedge: false }));
+      expect(rows).toHaveLength(1);
     });
   });
 
