@@ -71,10 +71,10 @@ function isLeftToLagChecks({ sharedMonitoring }: HealthClient, endpoint: HealthE
 /** Whether a primary that scales to zero may be asked for its position, to compare a replica's with it: once after a call. */
 export function mayAskForPosition(
   client: HealthClient,
-  { answeredAt, wantedAt, shared }: HealthEndpoint,
+  { answeredAt, wantedAt, shared, member }: HealthEndpoint,
 ): boolean {
   const last = Math.max(answeredAt, wantedAt, shared.calledAt);
-  return isInUseSince(client, last, shared.probedAt, client.runtime.clock.now());
+  return isInUseSince(client, last, member.said?.at ?? -Infinity, client.runtime.clock.now());
 }
 
 /** Whether a database is still awake by a call, and may have had one since its last check. */

@@ -118,7 +118,7 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
   /** Without the primary's position the lag may stay unknown, and then the read goes there. */
   function wantPrimary(): void {
     for (const one of candidates(scope.client, operation).flat()) {
-      if (one.member.role === "primary") noteWanted(one, operation.now);
+      if (one.member.role !== "replica") noteWanted(one, operation.now);
     }
   }
 

@@ -174,6 +174,21 @@ describe("clients that make one call", () => {
     expect(await s.call(s.open(LIMITED))).toBe("a");
   });
 
+  test.each([1, 30])(
+    "read with maxLagMs from a healthy replica, if roles are unknown and the primary takes %d ms",
+    async (latencyMs) => {
+      const s = computes();
+      [s.a.latencyMs, s.b.latencyMs] = [latencyMs, 10];
+      // With an identifier, the primary's report is held until the other server has answered.
+      for (const one of [s.a, s.b]) {
+        const report = one.report.bind(one);
+        one.report = () => ({ ...report(), system: "1" });
+      }
+      const endpoints = [{ id: "a", connector: s.a }, { id: "b", connector: s.b }];
+      expect(await s.call(s.open({ ...LIMITED, endpoints }))).toBe("b");
+    },
+  );
+
   test("cost a store without a coordinator no write for their calls", async () => {
     const s = computes();
     await s.traffic(s.open, 3);
