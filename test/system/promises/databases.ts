@@ -11,15 +11,8 @@ import {
 import type { Cluster, ClusterNode } from "../../support/cluster/mod.ts";
 import { SCHEMA } from "./application.ts";
 
-export interface Server {
-  readonly port: number;
-  /** Runs a statement as the administrator. */
-  readonly query: (text: string) => Promise<readonly Record<string, unknown>[]>;
-  readonly stop: () => Promise<void>;
-  readonly start: () => Promise<void>;
-  readonly freeze: () => void;
-  readonly thaw: () => void;
-}
+/** A server of either database, with the controls that MySQL's has. */
+export type Server = MysqlServer;
 
 export interface Database {
   readonly primary: Server;
