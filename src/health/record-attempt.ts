@@ -232,7 +232,7 @@ export function noteChosen(
   operation.circuitRound = endpoint.circuit.round;
 }
 
-/** A read would go to the endpoint, but for what only a health check can refute. That check may wake it, as the read would. */
+/** A read depends on a health check of the endpoint, without going there. That check may wake it, as a call would. */
 export function noteWanted(endpoint: HealthEndpoint, now: number): void {
   endpoint.wantedAt = now;
 }

@@ -53,8 +53,11 @@ export function readBatch(
     const allowed = `a list of at most ${MAX_STATEMENTS} statements (for more rows use sql.insert)`;
     throw new OptionError([{ path: "statements", value, allowed }]);
   }
-  return statements.map((one: BatchStatement) =>
-    isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined)
+  // `map` would skip a hole in the list.
+  return Array.from(
+    statements,
+    (one: BatchStatement) =>
+      isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined),
   );
 }
 

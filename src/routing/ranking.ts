@@ -55,8 +55,8 @@ export function pickBest(
       const isInDoubt = server.rank >= RANK.suspect || server.reasons.includes("recovering");
       const place = 2 * (rank * tiers.length + index) + Number(isInDoubt);
       // No earlier tier has a usable server.
-      const isWanted = server.rank === RANK.ejected && bestPlace >= 2 * index;
-      if (isWanted && server.reasons.includes("not replicating")) noteWanted(endpoint, now);
+      const isAvoided = rank !== RANK.usable && bestPlace >= 2 * index;
+      if (isAvoided && awaitsCheck(server)) noteWanted(endpoint, now);
       if (place < bestPlace) best = [member];
       else if (place === bestPlace) best.push(member);
       bestPlace = Math.min(place, bestPlace);
@@ -70,6 +70,11 @@ export function pickBest(
   draw.turn++;
   if (candidates.includes(member)) return endpoints.get(member.endpoint.id);
   throw new UsageError("The balance function has to return one of the candidates it is given");
+}
+
+/** Whether only a health check can bring its reads back, and that may depend on a read that wants it. */
+function awaitsCheck({ reasons, isSuspect, sleep }: ServerDescription): boolean {
+  return reasons.includes("not replicating") || (isSuspect && sleep !== undefined);
 }
 
 /**

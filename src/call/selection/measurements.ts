@@ -39,11 +39,14 @@ export function missingMeasurements(
     intervalMs: settings.probe.intervalMs,
   };
   operation.lagsAsOf = operation.now;
+  let isAnyDue = false;
   for (const endpoint of endpoints.values()) {
-    const { sleep } = describeServer(client, endpoint, operation.now);
-    if (isDue(endpoint, criteria, operation.now, !!sleep)) return measureTiers(operation, criteria);
+    const { sleep, role } = describeServer(client, endpoint, operation.now);
+    // A limit on the lag needs the primary's position, even if that keeps it awake.
+    if (sleep && maxLagMs !== undefined && role !== "replica") noteWanted(endpoint, operation.now);
+    isAnyDue ||= isDue(endpoint, criteria, operation.now, !!sleep);
   }
-  return undefined;
+  return isAnyDue ? measureTiers(operation, criteria) : undefined;
 }
 
 /** Makes the measurements for one selection. */
@@ -107,19 +110,11 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
     asked.add(endpoint);
     endpoint.measurementAskedAt = now;
     endpoint.member.load.roundTripMs ??= Infinity;
-    if (criteria.maxLagMs !== undefined) wantPrimary();
     const measuring = requestMeasurement(scope, endpoint, criteria).then(() =>
       awaited.delete(endpoint)
     );
     scope.keep(measuring);
     if (isAwaited) awaited.set(endpoint, measuring);
-  }
-
-  /** Without the primary's position the lag may stay unknown, and then the read goes there. */
-  function wantPrimary(): void {
-    for (const one of candidates(scope.client, operation).flat()) {
-      if (one.member.role !== "replica") noteWanted(one, operation.now);
-    }
   }
 
   /** Until when an endpoint is waited for although an equal one can serve. */

@@ -126,6 +126,24 @@ describe.each(
     expect(await s.checksDuring(() => s.traffic(120))).toEqual({ a: 0, b: 0 });
   });
 
+  test.each([["secondaryPreferred", "b"], ["primaryPreferred", "a"]] as const)(
+    "returns the reads of %s to a server that was frozen",
+    async (readPreference, id) => {
+      const s = warm({ readPreference });
+      await s.traffic(3, false);
+      s[id].condition = "silent";
+      await s.traffic(15, false);
+      s[id].revive();
+      await s.traffic(30, false);
+      expect(await s.traffic(5, false)).toEqual([id]);
+    },
+  );
+
+  test("keeps reads with maxLagMs on a healthy replica while the primary has no calls", async () => {
+    const s = warm({ readPreference: { mode: "secondaryPreferred", maxLagMs: 5_000 } });
+    expect(await s.traffic(70, false)).toEqual(["b"]);
+  });
+
   test("makes no check after a single call", async () => {
     const s = warm();
     const once = () => s.call(s.db).then(() => s.clock.advance(600_000));
@@ -157,11 +175,13 @@ test("a figure that is no longer renewed becomes unknown", async () => {
   expect(statsOf({ db }, "b").lagMs).toBeUndefined();
 });
 
-test("with the mode secondary, maxLagMs leaves the primary asleep and the lag unknown", async () => {
+test("with the mode secondary, maxLagMs refuses the rows of a stalled replica", async () => {
   const s = computes();
   const db = s.open({ readPreference: { mode: "secondary", maxLagMs: 2_000 } });
-  expect((await s.checksDuring(() => s.traffic(db, 30, false))).a).toBe(0);
-  expect(statsOf({ db }, "b").lagMs).toBeUndefined();
+  await s.traffic(db, 5, false);
+  s.stop(s.b, "stalled");
+  s.write();
+  await expect(s.traffic(db, 15, false)).rejects.toMatchObject({ code: "NO_ENDPOINT" });
 });
 
 describe("clients that make one call", () => {

@@ -145,6 +145,7 @@ describe("batch() rejects before sending", () => {
     ["a string instead of a list", "select 1", { code: "OPTION" }],
     ["250,001 statements", Array(250_001).fill("select 1"), { code: "OPTION" }],
     ["an element that is not a statement", ["select 1", 7], { code: "OPTION" }],
+    ["a list with a hole", Object.assign([], { 1: "select 1" }), { code: "OPTION" }],
     ["parameters that are not a list", [{ text: "select ?", params: 7 }], { code: "OPTION" }],
     ["a missing parameter", ["select 1", "select ?"], { code: "PARAMETER", statement: 1 }],
     ["two statements in one", ["select 1; select 2"], { code: "USAGE", statement: 0 }],

@@ -103,7 +103,8 @@ export class World implements Disposable {
       setTimeout: (wake: () => void, delayMs: number) => clock.after(delayMs, wake),
       clearTimeout: (timer: Timer) => timer.cancel(),
     });
-    this.#replace(webRuntime, { clock, random, instances: undefined });
+    // Here the asynchronous context says to which process a timer belongs, so background work has to keep it.
+    this.#replace(webRuntime, { clock, random, instances: undefined, outsideRequest: undefined });
     this.#replace(durableObjectRuntime, { clock, random });
     this.#replace(workersRuntime, {
       clock,
