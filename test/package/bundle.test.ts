@@ -26,6 +26,8 @@ const RUNTIMES = [
   "async-local",
   "serverless",
   "prerender",
+  "next-render",
+  "outside-request",
 ].map((
   name,
 ) => join("adapters", "shared", "runtimes", `${name}.js`));
