@@ -21,17 +21,22 @@ describe.skipIf(whyNoCluster() !== undefined)("a session that ends with an answe
 
   /** The URL of a proxy that holds back the answer to a statement with `mark` until it has terminated the session. */
   async function proxyUrl(mark = LAST) {
+    const terminations: Promise<unknown>[] = [];
     const proxy = createServer((client) => {
       const server = connect(at.cluster.primary.port, "127.0.0.1");
       client.on("error", () => server.destroy()).on("data", (bytes) => {
         if (!bytes.includes(mark)) return;
         client.cork();
-        server.once("data", () => void at.other.query(TERMINATE, [server.localPort]));
+        server.once("data", () => terminations.push(at.other.query(TERMINATE, [server.localPort])));
       });
       client.pipe(server).on("error", () => client.destroy()).pipe(client);
     });
     await once(proxy.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void proxy.close());
+    onTestFinished(async () => {
+      proxy.close();
+      // A session can end before `pg_terminate_backend` has answered, and `other.end()` would reject that query.
+      await Promise.all(terminations);
+    });
     const { port } = proxy.address() as AddressInfo;
     return Object.assign(new URL(at.cluster.primary.url()), { port }).href;
   }
