@@ -9,7 +9,7 @@
  */
 
 import { redact } from "../outcomes/redact.ts";
-import { recordFailedRequest } from "../pool/reached.ts";
+import { hasUnansweredCheck, recordFailedRequest } from "../pool/reached.ts";
 import {
   type FailureContext,
   reportBrokenConnection,
@@ -35,8 +35,10 @@ export function attributeFailure(
   operation: Operation,
   { outcome, message, failure }: ClassifiedFailure,
 ): void {
+  // An attempt that was given up must not replace the check's error, by which a new client knows that a server is there.
+  const isNews = failure !== undefined || !hasUnansweredCheck(endpoint);
   // For the error of later calls that find no endpoint. A refused statement is an answer: it shows that the endpoint works.
-  if (outcome.scope === "endpoint") {
+  if (outcome.scope === "endpoint" && isNews) {
     recordFailedRequest(endpoint, failure);
     const secrets = secretsOf(operation);
     const fields = detailsOfFailure(failure, secrets);

@@ -370,6 +370,8 @@ export interface CallHooks {
     operation: Operation,
     failed: FailedAttempt,
   ): MissingFacts | undefined;
+  /** Whether a call that fails at the endpoint may wait and run again, even if it has no retry left. */
+  mayWaitAfterFailure(client: CallClient, endpoint: HealthEndpoint): boolean;
   /** What the error of a call that no endpoint has served says about waiting; empty: nothing. */
   describeWait(client: CallClient, operation: Operation): string;
   /** An endpoint refused a write as read-only. Rejects with `cause()` if there is no other primary, or session, to try. */

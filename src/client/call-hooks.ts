@@ -7,7 +7,11 @@
 
 import type { CallHooks } from "../call/state.ts";
 import { missingAfterFailure, missingEndpoint } from "../failover/waiting/missing-endpoint.ts";
-import { describeWait, missingRecordedAnswer } from "../failover/waiting/reached.ts";
+import {
+  describeWait,
+  mayWaitAfterFailure,
+  missingRecordedAnswer,
+} from "../failover/waiting/reached.ts";
 import { waitBeforeSelection, waitWithoutEndpoint } from "../failover/waiting/choose-policy.ts";
 import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
@@ -24,6 +28,7 @@ const CALL_HOOKS: CallHooks = {
     missingEndpoint(client, operation, waitWithoutEndpoint(client, operation, nowhere)) ??
       missingRecordedAnswer(client, operation),
   afterFailure: missingAfterFailure,
+  mayWaitAfterFailure,
   describeWait,
   reroute,
   ended(scope, { ticket, now }) {

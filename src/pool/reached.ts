@@ -53,8 +53,11 @@ export function isWaking(endpoint: ReachedEndpoint): boolean {
  * Whether the last failed connect reached the endpoint, or the endpoint left a question without an
  * answer.
  */
-export function isReached(
-  { pool, lastError }: ReachedEndpoint,
-): boolean {
-  return pool.counts.wasReached || lastError?.fields?.networkCode === "SILENT";
+export function isReached(endpoint: ReachedEndpoint): boolean {
+  return endpoint.pool.counts.wasReached || hasUnansweredCheck(endpoint);
+}
+
+/** Whether the endpoint's last error is a question that was sent and got no answer. */
+export function hasUnansweredCheck({ lastError }: ReachedEndpoint): boolean {
+  return lastError?.fields?.networkCode === "SILENT";
 }

@@ -84,18 +84,19 @@ export class HedgedRead<R> implements OverdueListener {
     const crashes = suspectedCrashes(operation.breaks);
     const view: Operation = { ...operation, now, tried };
     const mayCopy = !this.#isWrite && mayRunTwice(operation) && crashes < MAX_CRASHES;
+    const hasOther = elsewhere(client, view);
     const decision = decideHedge({
       dueAt,
       now,
       attempt: countedAttempts(operation),
       maxAttempts: client.settings.execution.retry.maxAttempts,
-      elsewhere: (mayCopy || !current.lease) && elsewhere(client, view),
+      elsewhere: (mayCopy || !current.lease) && hasOther,
       budget: balance(client.budget, now) >= 1,
     });
     if (decision === "wait") return now + 1;
     const { watcher } = current.timer;
     if (decision === "leave" && running.size === 1) {
-      return mayCopy || !current.lease ? Infinity : now + watcher.limitSilence(now);
+      return current.lease && hasOther ? now + watcher.limitSilence(now) : Infinity;
     }
     const isLast = [...running.keys()].at(-1) === current;
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.

@@ -317,10 +317,12 @@ export function actOn(
   return decision;
 }
 
-function hasAttemptLeft({ operation, pool }: RunningAttempt): boolean {
-  const { settings, budget } = operation.scope.client;
-  return countedAttempts(operation) < settings.execution.retry.maxAttempts &&
-    balance(budget, pool.clock.now()) >= 1;
+/** An attempt after a wait counts neither for `maxAttempts` nor for the retry budget. */
+function hasAttemptLeft({ endpoint, operation, pool }: RunningAttempt): boolean {
+  const { client } = operation.scope;
+  const hasRetry = countedAttempts(operation) < client.settings.execution.retry.maxAttempts &&
+    balance(client.budget, pool.clock.now()) >= 1;
+  return hasRetry || client.hooks.mayWaitAfterFailure(client, endpoint);
 }
 
 function giveUp(finding: Finding, attempt: RunningAttempt): void {

@@ -28,6 +28,11 @@ export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndp
     (sharedState !== undefined && hasRecordedAnswer(sharedState, endpoint.id));
 }
 
+/** Whether a failure of the endpoint would count as an outage, through which calls wait. */
+export function mayWaitAfterFailure(client: FailoverClient, endpoint: HealthEndpoint): boolean {
+  return client.waitQueue.limits.waitsForRecovery && wasReached(client, endpoint);
+}
+
 /** Whether calls would wait for an endpoint that fails, if only one had ever been reached. */
 function isUnreached(client: FailoverClient): boolean {
   const all = [...client.endpoints.values()];

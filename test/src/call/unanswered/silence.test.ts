@@ -173,6 +173,60 @@ test("a read with hedge: false moves, and has no second copy", async () => {
   expect(told(s, "hedge")).toEqual([]);
 });
 
+describe("a read without a retry left", () => {
+  const NO_BUDGET = { retryBudget: { ratio: 0, minRetriesPerSecond: 0 } };
+
+  /** Each server has answered, and has an open connection. */
+  async function warm(options: StageOptions = {}): Promise<Stage> {
+    const s = fresh(options);
+    await s.clock.runUntil(s.db.discover());
+    await s.clock.runUntil(s.db.query(READ));
+    return s;
+  }
+
+  test.each([30_000, 1_000])("leaves a frozen replica in a timeout of %d ms", async (timeoutMs) => {
+    const s = await warm(NO_BUDGET);
+    s.b.condition = "silent";
+    expect((await s.clock.runUntil(s.db.query(READ, [], { timeoutMs }), 2_500)).servedBy).toBe("c");
+  });
+
+  test("leaves a second frozen replica after its last attempt", async () => {
+    const s = await warm({
+      execution: { retry: { type: "fixed", intervalMs: 0, maxAttempts: 2 } },
+    });
+    for (const one of [s.b, s.c]) one.condition = "silent";
+    expect(await servedWithin(s, 2_500)).toBe("a");
+  });
+
+  test.each([[false, 2_500], [true, 7_000]])(
+    "is served after a burst over HTTP has emptied the default budget; scales to zero: %s",
+    async (scalesToZero, limitMs) => {
+      const s = fresh();
+      for (const one of [s.a, s.b, s.c]) {
+        Object.assign(one, { transport: "http", hasFixedRole: true, scalesToZero });
+      }
+      await s.clock.runUntil(s.db.discover());
+      await s.clock.advance(400_000);
+      silentAfterLogin(s.b);
+      const burst = Promise.all(Array.from({ length: 400 }, () => s.db.query(READ)));
+      for (const { servedBy } of await s.clock.runUntil(burst, limitMs)) expect(servedBy).toBe("c");
+    },
+  );
+
+  test("stays on a server that answers its health checks", async () => {
+    const s = await warm(NO_BUDGET);
+    next(s.b, "silence");
+    const reading = s.db.query(READ, [], { timeoutMs: 8_000 });
+    expect(await errorOf(s, reading)).toMatchObject({ code: "DEADLINE", attempts: 1 });
+  });
+
+  test("stays on a silent server if calls may not wait", async () => {
+    const s = await warm({ ...NO_BUDGET, buffer: { windowMs: 0 } });
+    s.b.latencyMs = 8_000;
+    expect(await servedWithin(s, 8_100)).toBe("b");
+  });
+});
+
 describe("no silence:", () => {
   test.each([true, false])("a replica at 300 ms a step; steps reported: %s", async (reports) => {
     const s = lone();
@@ -308,9 +362,9 @@ describe("among databases that scale to zero", () => {
       },
     );
 
-    test("the last attempt of a read that may not be copied waits for its server", async () => {
+    test.each([14_000, 20_000])("a read that may not be copied outlasts %d ms", async (wakeMs) => {
       const s = await sleeping();
-      for (const one of [s.a, s.b, s.c]) wakesIn(one, 14_000, transport);
+      for (const one of [s.a, s.b, s.c]) wakesIn(one, wakeMs, transport);
       const { rows } = await s.clock.runUntil(s.db.query(READ, [], { hedge: false }));
       expect(rows).toHaveLength(1);
     });
