@@ -44,7 +44,7 @@ export function acquireTimeout(
   const message = `Endpoint "${endpoint.id}"${
     atAddress(endpoint)
   } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
-  return unsent("unavailable", message);
+  return Object.assign(unsent("unavailable", message), { isMove: !isAcquireTimeoutGiven });
 }
 
 /**
@@ -114,7 +114,8 @@ export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailu
 export function endpointSilent(attempt: RunningAttempt): LocalFailure {
   const executed = isSent(attempt) ? "unknown" : "no";
   const message = "The server fell silent";
-  return new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
+  const failure = new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
+  return Object.assign(failure, { isMove: executed === "no" });
 }
 
 /**
@@ -143,10 +144,8 @@ export function noLongerServes(
   kind: "unavailable" | "readOnly",
 ): LocalFailure {
   const { reasons, role } = describeNow(operation.scope.client, endpoint);
-  return unsent(
-    kind,
-    `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`,
-  );
+  const message = `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`;
+  return Object.assign(unsent(kind, message), { isMove: true });
 }
 
 /**

@@ -131,7 +131,7 @@ export interface ClassifiedFailure {
   readonly failure: Failure | undefined;
   /** The earlier failure of the connection, if the statement was not sent because of it. */
   readonly earlier?: Failure | undefined;
-  /** The call left a queue in which it could have stayed: it goes elsewhere even if the retry budget is empty. */
+  /** holdfast took the unsent call from a queue. No work is repeated, so it goes elsewhere even without retry budget. */
   readonly isMove?: boolean;
 }
 

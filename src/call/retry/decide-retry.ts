@@ -138,7 +138,7 @@ function situationOf(
     remainingMs: Math.min(remainingMs(operation, now), connectMs),
     elsewhere: hasOther,
     delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
-    budget: failed.isMove === true || balance(client.budget, now) >= 1,
+    budget: (failed.isMove === true && hasOther) || balance(client.budget, now) >= 1,
   };
 }
 

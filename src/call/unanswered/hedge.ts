@@ -91,13 +91,14 @@ export class HedgedRead<R> implements OverdueListener {
       attempt: countedAttempts(operation),
       maxAttempts: client.settings.execution.retry.maxAttempts,
       elsewhere: (mayCopy || !current.lease) && hasOther,
-      budget: balance(client.budget, now) >= 1,
+      // An unsent read can move in place of a copy.
+      budget: !current.lease || balance(client.budget, now) >= 1,
     });
     if (decision === "wait") return now + 1;
-    const { watcher } = current.timer;
     if (decision === "leave" && running.size === 1) {
-      return current.lease && hasOther ? now + watcher.limitSilence(now) : Infinity;
+      return hasOther ? limitIfSent(current, now) : Infinity;
     }
+    const { watcher } = current.timer;
     const isLast = [...running.keys()].at(-1) === current;
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
     const asleep = [...client.endpoints.values()].filter((one) =>
@@ -131,6 +132,7 @@ export class HedgedRead<R> implements OverdueListener {
 
   #send(view: Operation, afterMs: number, isSilent: boolean): boolean {
     const { client } = view.scope;
+    if (balance(client.budget, view.now) < 1) return false;
     // The user's own balance function may throw: that must not end the first attempt.
     const endpoint = quietly(() => selectHedgeEndpoint(client, view, isSilent));
     if (!endpoint) return false;
@@ -252,4 +254,9 @@ function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: numbe
   if (describeNow(client, endpoint).phase !== "closed") {
     reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
   } else suspect(client, endpoint);
+}
+
+/** Limits the silence of a sent read that gets no copy. Returns when to look again. */
+function limitIfSent<R>({ lease, timer }: Attempt<R>, now: number): number {
+  return lease ? now + timer.watcher.limitSilence(now) : Infinity;
 }

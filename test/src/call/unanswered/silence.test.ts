@@ -213,6 +213,33 @@ describe("a read without a retry left", () => {
     },
   );
 
+  test.each([[{}, false], [{ hedge: false }, false], [{}, true]] as const)(
+    "moves while it is unsent, in a new client's burst: %j; scales to zero: %s",
+    async (options, scalesToZero) => {
+      const s = lone();
+      Object.assign(s.b, { condition: "silent", scalesToZero });
+      const burst = Promise.all(Array.from({ length: 400 }, () => s.db.query(READ, [], options)));
+      await s.clock.runUntil(burst, scalesToZero ? 6_000 : 1_000);
+      expect(sent(s)).toEqual([400, 0, 0]);
+    },
+  );
+
+  test("moves from the queue of a server that is taken out meanwhile", async () => {
+    const s = fresh({ ...NO_BUDGET, buffer: { windowMs: 0 }, pool: { max: 1 } });
+    s.b.latencyMs = 10;
+    const reads = Promise.all([s.db.query(READ), s.db.query(READ)]);
+    await s.clock.advance(15);
+    s.db.isolate("b");
+    expect((await s.clock.runUntil(reads)).map(({ servedBy }) => servedBy)).toEqual(["b", "c"]);
+  });
+
+  test("gets no copy by the option hedge while it waits for a login", async () => {
+    const s = fresh({ ...NO_BUDGET, hedge: { afterMs: 10 } });
+    s.b.latencyMs = 100;
+    expect(await servedWithin(s, 500)).toBe("b");
+    expect(told(s, "hedge")).toEqual([]);
+  });
+
   test("stays on a server that answers its health checks", async () => {
     const s = await warm(NO_BUDGET);
     next(s.b, "silence");
