@@ -12,6 +12,7 @@ import { redact } from "../outcomes/redact.ts";
 import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
 import { countedAttempts, remainingMs } from "./operation.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
+import type { CallClient } from "./state.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -44,7 +45,13 @@ export function acquireTimeout(
   const message = `Endpoint "${endpoint.id}"${
     atAddress(endpoint)
   } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
-  return Object.assign(unsent("unavailable", message), { isMove: !isAcquireTimeoutGiven });
+  const failure = unsent("unavailable", message);
+  return isAcquireTimeoutGiven ? failure : asMove(failure, scope.client);
+}
+
+/** Exempts an unsent call from the default retry budget, which a burst at a failing server empties. */
+function asMove(failure: LocalFailure, { settings }: CallClient): LocalFailure {
+  return Object.assign(failure, { isMove: !settings.isRetryBudgetGiven });
 }
 
 /**
@@ -115,7 +122,7 @@ export function endpointSilent(attempt: RunningAttempt): LocalFailure {
   const executed = isSent(attempt) ? "unknown" : "no";
   const message = "The server fell silent";
   const failure = new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
-  return Object.assign(failure, { isMove: executed === "no" });
+  return executed === "no" ? asMove(failure, attempt.operation.scope.client) : failure;
 }
 
 /**
@@ -145,7 +152,7 @@ export function noLongerServes(
 ): LocalFailure {
   const { reasons, role } = describeNow(operation.scope.client, endpoint);
   const message = `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`;
-  return Object.assign(unsent(kind, message), { isMove: true });
+  return asMove(unsent(kind, message), operation.scope.client);
 }
 
 /**

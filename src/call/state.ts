@@ -41,6 +41,8 @@ import type { WaitEnd } from "../async/wait.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings, ColumnSettings {
+  /** A retry budget that the user has set also limits the unsent calls that leave a failing server. */
+  readonly isRetryBudgetGiven: boolean;
   readonly execution: ExecutionStrategy;
   /** When a hedged read sends its second attempt; `undefined`: reads are not hedged. */
   readonly hedge: HedgeStrategy | undefined;

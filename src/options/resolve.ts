@@ -84,6 +84,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     execution,
     circuit,
     retryBudget: group("retryBudget"),
+    isRetryBudgetGiven: given["retryBudget"] !== undefined,
     hedge: read(given["hedge"], readHedge),
     pool: {
       ...group("pool"),

@@ -91,8 +91,7 @@ export class HedgedRead<R> implements OverdueListener {
       attempt: countedAttempts(operation),
       maxAttempts: client.settings.execution.retry.maxAttempts,
       elsewhere: (mayCopy || !current.lease) && hasOther,
-      // An unsent read can move in place of a copy.
-      budget: !current.lease || balance(client.budget, now) >= 1,
+      budget: movesWithoutBudget(current) || balance(client.budget, now) >= 1,
     });
     if (decision === "wait") return now + 1;
     if (decision === "leave" && running.size === 1) {
@@ -254,6 +253,11 @@ function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: numbe
   if (describeNow(client, endpoint).phase !== "closed") {
     reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
   } else suspect(client, endpoint);
+}
+
+/** Whether the read can still move if the retry budget refuses its copy. */
+function movesWithoutBudget<R>({ lease, operation }: Attempt<R>): boolean {
+  return !lease && !operation.scope.client.settings.isRetryBudgetGiven;
 }
 
 /** Limits the silence of a sent read that gets no copy. Returns when to look again. */

@@ -175,6 +175,9 @@ test("a read with hedge: false moves, and has no second copy", async () => {
 
 describe("a read without a retry left", () => {
   const NO_BUDGET = { retryBudget: { ratio: 0, minRetriesPerSecond: 0 } };
+  /** The default budget has 180 retries for these. */
+  const burstOf = (s: Stage, options = {}) =>
+    Array.from({ length: 400 }, () => s.db.query(READ, [], options));
 
   /** Each server has answered, and has an open connection. */
   async function warm(options: StageOptions = {}): Promise<Stage> {
@@ -208,7 +211,7 @@ describe("a read without a retry left", () => {
       await s.clock.runUntil(s.db.discover());
       await s.clock.advance(400_000);
       silentAfterLogin(s.b);
-      const burst = Promise.all(Array.from({ length: 400 }, () => s.db.query(READ)));
+      const burst = Promise.all(burstOf(s));
       for (const { servedBy } of await s.clock.runUntil(burst, limitMs)) expect(servedBy).toBe("c");
     },
   );
@@ -218,26 +221,36 @@ describe("a read without a retry left", () => {
     async (options, scalesToZero) => {
       const s = lone();
       Object.assign(s.b, { condition: "silent", scalesToZero });
-      const burst = Promise.all(Array.from({ length: 400 }, () => s.db.query(READ, [], options)));
+      const burst = Promise.all(burstOf(s, options));
       await s.clock.runUntil(burst, scalesToZero ? 6_000 : 1_000);
       expect(sent(s)).toEqual([400, 0, 0]);
     },
   );
 
-  test("moves from the queue of a server that is taken out meanwhile", async () => {
-    const s = fresh({ ...NO_BUDGET, buffer: { windowMs: 0 }, pool: { max: 1 } });
-    s.b.latencyMs = 10;
-    const reads = Promise.all([s.db.query(READ), s.db.query(READ)]);
-    await s.clock.advance(15);
-    s.db.isolate("b");
-    expect((await s.clock.runUntil(reads)).map(({ servedBy }) => servedBy)).toEqual(["b", "c"]);
+  test("does not move beyond a budget that the user has set", async () => {
+    const s = fresh({ retryBudget: { ratio: 0.1, minRetriesPerSecond: 0 } });
+    s.b.condition = "silent";
+    await s.clock.runUntil(Promise.allSettled(burstOf(s, { hedge: false })));
+    expect(told(s, "retry")).toHaveLength(40);
   });
 
-  test("gets no copy by the option hedge while it waits for a login", async () => {
-    const s = fresh({ ...NO_BUDGET, hedge: { afterMs: 10 } });
-    s.b.latencyMs = 100;
-    expect(await servedWithin(s, 500)).toBe("b");
-    expect(told(s, "hedge")).toEqual([]);
+  test("moves from the queue of a server that is taken out meanwhile", async () => {
+    const s = fresh({ buffer: { windowMs: 0 }, pool: { max: 1 } });
+    s.b.latencyMs = 10;
+    const burst = Promise.all(burstOf(s));
+    await s.clock.advance(15);
+    s.db.isolate("b");
+    await s.clock.runUntil(burst);
+    expect(sent(s)).toEqual([0, 1, 399]);
+  });
+
+  test("gets no copy while it waits for a login", async () => {
+    const s = fresh();
+    s.b.condition = "silent";
+    const burst = Promise.all(burstOf(s));
+    const { retryBudget } = s.db.stats();
+    await s.clock.runUntil(burst);
+    expect(told(s, "hedge").filter((event) => event.includes("sent"))).toHaveLength(retryBudget);
   });
 
   test("stays on a server that answers its health checks", async () => {
