@@ -35,10 +35,10 @@ export function attributeFailure(
   operation: Operation,
   { outcome, message, failure }: ClassifiedFailure,
 ): void {
-  // An attempt that was given up must not replace the check's error, by which a new client knows that a server is there.
-  const isNews = failure !== undefined || !hasUnansweredCheck(endpoint);
+  // An unanswered health check shows a new client that it has reached a server. Giving up an attempt must not erase that.
+  const keepsLastError = failure === undefined && hasUnansweredCheck(endpoint);
   // For the error of later calls that find no endpoint. A refused statement is an answer: it shows that the endpoint works.
-  if (outcome.scope === "endpoint" && isNews) {
+  if (outcome.scope === "endpoint" && !keepsLastError) {
     recordFailedRequest(endpoint, failure);
     const secrets = secretsOf(operation);
     const fields = detailsOfFailure(failure, secrets);

@@ -31,7 +31,7 @@ export interface HedgeSituation {
   readonly maxAttempts: number;
   /** Whether there is another admitted endpoint to go to. */
   readonly elsewhere: boolean;
-  /** Whether the retry budget, which hedges share (gRPC A6), has something left. */
+  /** Whether the retry budget, which hedges share (gRPC A6), has something left, or the read can move without it. */
   readonly budget: boolean;
 }
 

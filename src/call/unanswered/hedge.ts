@@ -131,6 +131,7 @@ export class HedgedRead<R> implements OverdueListener {
 
   #send(view: Operation, afterMs: number, isSilent: boolean): boolean {
     const { client } = view.scope;
+    // A copy always needs budget, also of a read that could move without it.
     if (balance(client.budget, view.now) < 1) return false;
     // The user's own balance function may throw: that must not end the first attempt.
     const endpoint = quietly(() => selectHedgeEndpoint(client, view, isSilent));

@@ -317,7 +317,7 @@ export function actOn(
   return decision;
 }
 
-/** An attempt after a wait counts neither for `maxAttempts` nor for the retry budget. */
+/** Whether a retry or a wait can follow. The attempt after a wait counts neither for `maxAttempts` nor for the budget. */
 function hasAttemptLeft({ endpoint, operation, pool }: RunningAttempt): boolean {
   const { client } = operation.scope;
   const hasRetry = countedAttempts(operation) < client.settings.execution.retry.maxAttempts &&
