@@ -167,11 +167,12 @@ export class Holdfast implements AsyncDisposable {
     statements: List,
     options?: BatchOptions,
   ): Promise<BatchResults<List>>;
+  // A function that returns `any` matches this signature, and its result has to stay `any`.
   /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
   transaction<List extends readonly unknown[]>(
     work: (tx: Transaction) => List,
     options?: TransactionOptions,
-  ): Promise<{ [At in keyof List]: Awaited<List[At]> }>;
+  ): Promise<{ [At in keyof List]: Awaited<List[At]> } & (unknown extends List ? List : unknown)>;
   /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {

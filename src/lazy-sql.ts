@@ -8,12 +8,16 @@
 import { UsageError } from "./errors.ts";
 import type { Holdfast } from "./holdfast.ts";
 import { type Row, withCount } from "./model/result.ts";
+import { hasTenantOf, tenantNames } from "./model/session-settings.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import type { Session } from "./session.ts";
+import { reportRefused } from "./sessions/deferred-call.ts";
 import { inSession } from "./sessions/session-context.ts";
 import type { SessionOwner } from "./sessions/state.ts";
+import { isPureRead } from "./statement/classify.ts";
+import { planFor } from "./statement/statement-cache.ts";
 import { sql, type SqlTag } from "./statement/sql-tag.ts";
-import { type LazyFragment, type SqlFragment, template } from "./statement/tag/fragment.ts";
+import { type LazyFragment, render, type SqlFragment, template } from "./statement/tag/fragment.ts";
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -42,7 +46,7 @@ export interface LazySqlTag extends Pick<SqlTag, keyof SqlTag> {
 
 /**
  * Returns a tag whose statements run only when they are awaited, and resolve to their rows, as in postgres.js and Neon's
- * driver. A statement runs in the session in which it was made; if that was none, in the one in which it is awaited.
+ * driver. A client's statement runs for the tenant who awaits it, and otherwise in the session in which it was made.
  *
  * @example
  * ```ts
@@ -57,8 +61,29 @@ export function lazySql(db: Holdfast | Session | Transaction | ReservedConnectio
     );
   }
   const tag = <T>(strings: TemplateStringsArray, ...values: readonly unknown[]): LazyStatement<T> =>
-    new Statement<T>(template(strings, ...values), isClient(db) ? db.scoped().get() ?? db : db);
-  return Object.assign(tag, sql as Pick<SqlTag, keyof SqlTag>);
+    new Statement<T>(template(strings, ...values), db);
+  return Object.assign(tag, sql as Pick<SqlTag, keyof SqlTag>, reportingHelpers(ownerOf(db)));
+}
+
+/** These helpers refuse a value before its statement exists. That has to fail the tag's transaction too. */
+function reportingHelpers(owner: SessionOwner): object | undefined {
+  if (!owner.onRefused) return undefined;
+  const reporting =
+    <Args extends unknown[]>(helper: (...args: Args) => SqlFragment) =>
+    (...args: Args): SqlFragment => {
+      try {
+        return helper(...args);
+      } catch (error) {
+        reportRefused(owner, error);
+        throw error;
+      }
+    };
+  return {
+    insert: reporting(sql.insert),
+    update: reporting(sql.update),
+    in: reporting(sql.in),
+    notIn: reporting(sql.notIn),
+  };
 }
 
 type Handle = Parameters<typeof lazySql>[0];
@@ -76,16 +101,21 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   /** It is the client only if the statement was made in no session. */
   readonly #handle: Handle;
   /** The current session when it was made. */
-  readonly #madeIn: object | undefined;
-  #rows: Promise<RowList<T>> | undefined;
-  /** Where it ran for those rows. */
-  #ranOn: SessionOwner | undefined;
+  readonly #madeIn: Session | undefined;
+  readonly #maker: SessionOwner;
+  /** Whether the application has said as whom it runs: by the argument of `lazySql`, or by `withoutTenant`. */
+  readonly #isBound: boolean;
+  #first: { readonly owner: SessionOwner; readonly rows: Promise<RowList<T>> } | undefined;
+  /** The results for other tenants, each for as long as its session or transaction exists. */
+  #reruns: WeakMap<object, Promise<RowList<T>>> | undefined;
 
-  constructor(text: SqlFragment, handle: Handle) {
-    const owner = ownerOf(handle);
-    super(text, owner);
-    this.#handle = handle;
-    this.#madeIn = owner.client.currentSession?.get();
+  constructor(text: SqlFragment, db: Handle) {
+    const maker = ownerOf(db);
+    super(text, maker);
+    this.#maker = maker;
+    this.#madeIn = maker.client.currentSession?.get() as Session | undefined;
+    this.#handle = isClient(db) ? this.#madeIn ?? db : db;
+    this.#isBound = !isClient(db) || maker.withoutTenant;
   }
 
   get [Symbol.toStringTag](): string {
@@ -117,43 +147,60 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
 
   /** Returned by a transaction's function, it is a part of that transaction, in each of its attempts. */
   startIn(tx: Transaction): Promise<RowList<T>> {
-    const owner = tx.statementOwner, connection = this.#ranOn?.connection;
-    const hasRunInAnother = connection !== undefined && connection !== owner.connection;
-    if (this.#rows === undefined || hasRunInAnother) {
-      this.#rows = this.#run(tx);
-      return this.#rows;
-    }
-    return this.#keptFor(owner, this.#rows);
+    const connection = this.#first?.owner.connection;
+    if (connection !== undefined && connection !== ownerOf(tx).connection) this.#first = undefined;
+    return this.#rowsFor(tx, tx);
   }
 
   #result(): Promise<RowList<T>> {
-    if (this.#rows === undefined) {
-      this.#rows = this.#run(this.#handle);
-      return this.#rows;
+    const handle = this.#handle, maker = this.#maker, first = this.#first;
+    // A transaction that has returned the statement may have run it for another tenant.
+    const hasOwnRows = !first || hasTenantOf(maker.settings, first.owner.settings);
+    const current = maker.client.currentSession?.get() as Session | undefined;
+    const caller = this.#isBound && hasOwnRows ? handle : current ?? handle;
+    if (first && isClient(handle)) {
+      const refusal = maker.client.settings.tenantRefusal?.(handle.current().defaults);
+      if (refusal !== undefined) return Promise.reject(refusal);
     }
-    if (!isClient(this.#handle)) return this.#rows;
-    const { defaults, statementOwner: owner } = this.#handle.current();
-    const refusal = owner.client.settings.tenantRefusal?.(defaults);
-    return refusal === undefined ? this.#keptFor(owner, this.#rows) : Promise.reject(refusal);
+    const addsTenant = !hasTenantOf(maker.settings, ownerOf(caller).settings);
+    return this.#rowsFor(caller, addsTenant ? caller : handle);
   }
 
-  /** A statement at the top of a module is shared by all requests, and its `rows` are those of the first. */
-  #keptFor({ settings }: SessionOwner, rows: Promise<RowList<T>>): Promise<RowList<T>> {
-    if (settings === undefined || settings.key === this.#ranOn?.settings?.key) return rows;
-    return Promise.reject(
-      new UsageError(
-        "This sql`…` has already run with another role or other settings, so its rows are not for this session. " +
+  /** @param place where it runs if it has not run yet, and the caller is no other tenant */
+  #rowsFor(caller: Handle, place: Handle): Promise<RowList<T>> {
+    const owner = ownerOf(caller), maker = this.#maker;
+    if (!this.#first && (hasTenantOf(owner.settings, maker.settings) || mayShare(maker, owner))) {
+      this.#first = { owner: ownerOf(place), rows: this.#run(place) };
+    }
+    if (this.#first && mayShare(this.#first.owner, owner)) return this.#first.rows;
+    const key = owner.connection ?? owner.settings ?? owner;
+    this.#reruns ??= new WeakMap();
+    const rows = this.#reruns.get(key) ?? this.#runAgain(caller);
+    this.#reruns.set(key, rows);
+    return rows;
+  }
+
+  async #runAgain(caller: Handle): Promise<RowList<T>> {
+    const { plans, dialect } = this.#maker.client;
+    const { text } = render(this, dialect, this.#first?.owner ?? this.#maker);
+    if (this.#isBound || !isPureRead(planFor(plans, text, dialect).classification)) {
+      throw new UsageError(
+        "This sql`…` was made or has run with another role or other settings, so its result is not for this session. " +
           "Make a new statement for each use: const notes = () => sql`…`",
-      ),
-    );
+      );
+    }
+    return await this.#run(caller);
   }
 
   async #run(handle: Handle): Promise<RowList<T>> {
-    const owner = ownerOf(handle);
-    this.#ranOn = owner;
+    const owner = ownerOf(handle), maker = this.#maker;
     let query = () => handle.query(this);
-    // A pinned connection refuses a statement by the settings of the current session (`settingsGuard`).
-    if (owner.connection !== undefined && this.#madeIn !== undefined) {
+    if (this.#leavesSessionFor(owner)) {
+      // The statements that are nested in it leave that session too.
+      const { text, params } = render(this, maker.client.dialect, maker);
+      query = () => handle.query(text, params);
+    } else if (owner.connection !== undefined && this.#madeIn !== undefined) {
+      // A pinned connection refuses a statement by the settings of the current session (`settingsGuard`).
       query = inSession(owner.client, query, this.#madeIn);
     }
     const { rows, rowsAffected } = await query();
@@ -161,4 +208,25 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     const counted: unknown = withCount([...rows], rowsAffected > 0 ? rowsAffected : rows.length);
     return counted as RowList<T>; // rows are not validated
   }
+
+  /** Whether it runs for another tenant than that of the session in which it was made, without that session's settings. */
+  #leavesSessionFor(owner: SessionOwner): boolean {
+    const maker = this.#maker;
+    return !this.#isBound && maker.settings !== undefined && owner.client === maker.client &&
+      !mayShare(maker, owner);
+  }
+}
+
+/**
+ * Whether `caller` may get the rows that were read for `reader`. The code around a tenant's `withSession` may, although it
+ * lacks the tenant: to run the statement for that code would give it the rights of the login. Another request may not,
+ * nor may an unrelated session with only the same role.
+ */
+function mayShare(reader: SessionOwner, caller: SessionOwner): boolean {
+  if (!hasTenantOf(reader.settings, caller.settings)) return false;
+  if (hasTenantOf(caller.settings, reader.settings)) return true;
+  if (tenantNames(caller).length > 0 && caller.outermost !== reader.outermost) return false;
+  const isOtherRequest = reader.request !== undefined && caller.request !== undefined &&
+    reader.request !== caller.request;
+  return !isOtherRequest || caller.withoutTenant;
 }

@@ -43,7 +43,11 @@ export class ReservedConnection implements AsyncDisposable {
   /** @internal Made by `reserve()`. */
   constructor(reservation: Reservation, session: SessionOwner) {
     this.#reservation = reservation;
-    this.#owner = { ...session, connection: reservation };
+    this.#owner = {
+      ...session,
+      connection: reservation,
+      onRefused: (error) => reservation.noteRefusedInTurn(error),
+    };
     this.sql = this.sql.bind(this);
   }
 

@@ -72,8 +72,16 @@ export class Session implements AsyncDisposable {
     this.#has = has;
     this.#defaults = defaults;
     this.#bookmarks = bookmarks;
-    const { settings, withoutTenant = false } = defaults;
-    this.#owner = { client: source.client, settings, withoutTenant, connection: undefined };
+    const { settings, outermost, withoutTenant = false, request } = defaults;
+    this.#owner = {
+      client: source.client,
+      settings,
+      outermost,
+      withoutTenant,
+      request,
+      connection: undefined,
+      onRefused: undefined,
+    };
     this.sql = this.sql.bind(this);
     this.#reads = new SessionReads(source.client, defaults, bookmarks);
   }
@@ -166,11 +174,12 @@ export class Session implements AsyncDisposable {
     statements: List,
     options?: BatchOptions,
   ): Promise<BatchResults<List>>;
+  // A function that returns `any` matches this signature, and its result has to stay `any`.
   /** Awaits the statements that `work` returns, commits if all succeed, and resolves to their results. */
   transaction<List extends readonly unknown[]>(
     work: (tx: Transaction) => List,
     options?: TransactionOptions,
-  ): Promise<{ [At in keyof List]: Awaited<List[At]> }>;
+  ): Promise<{ [At in keyof List]: Awaited<List[At]> } & (unknown extends List ? List : unknown)>;
   /** The first signature again: `Parameters<typeof db.transaction>` reads the last one. */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   async transaction<T>(

@@ -28,7 +28,11 @@ export class Transaction {
   /** @internal Made by `transaction()` and `savepoint()`. */
   constructor(open: OpenTransaction, session: SessionOwner, savepoint?: Scope) {
     this.#open = open;
-    this.#owner = { ...session, connection: open.connection };
+    this.#owner = {
+      ...session,
+      connection: open.connection,
+      onRefused: (error) => open.refuse(error),
+    };
     this.#savepoint = savepoint;
     this.sql = this.sql.bind(this);
   }

@@ -21,5 +21,6 @@ export function sessionTerms(
     : inherited;
   // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
   const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
-  return { ...given, settings, withoutTenant, request: around?.request };
+  const outermost = inherited ? around?.outermost : settings;
+  return { ...given, settings, outermost, withoutTenant, request: around?.request };
 }

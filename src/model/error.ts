@@ -141,7 +141,7 @@ export class HoldfastError extends Error {
     Object.defineProperties(this, {
       [BRAND]: { value: true },
       [RPC_BRAND]: { value: true },
-      retryLater: { get: retryLater, configurable: true },
+      retryLater: { get: retryLater, set: replaceRetryLater, configurable: true },
     });
   }
 }
@@ -162,6 +162,16 @@ const TEMPORARY: readonly ErrorCode[] = [
  */
 function retryLater(this: HoldfastError): boolean {
   return this.executed === "no" && this.kind !== "misconfigured" && TEMPORARY.includes(this.code);
+}
+
+/** An application may have a field of its own by this name. */
+function replaceRetryLater(this: HoldfastError, value: unknown): void {
+  Object.defineProperty(this, "retryLater", {
+    value,
+    writable: true,
+    enumerable: true,
+    configurable: true,
+  });
 }
 
 /** Whether it has the mark and the fields that a holdfast error keeps across Workers RPC. */

@@ -47,6 +47,18 @@ export function tenantNames(
   return (settings?.entries ?? []).map(([name]) => name).filter((name) => OF_A_TENANT.test(name));
 }
 
+/** Whether `settings` have each of those with the same value as `others`. That is true if `others` have no tenant. */
+export function hasTenantOf(
+  settings: SessionSettings | undefined,
+  others: SessionSettings | undefined,
+): boolean {
+  if (others === undefined || others.key === settings?.key) return true;
+  const present = new Map(settings?.entries);
+  return others.entries.every(([name, value]) =>
+    !OF_A_TENANT.test(name) || present.get(name) === value
+  );
+}
+
 /** The message for a statement whose settings differ from those of the open transaction. */
 export const OTHER_SETTINGS: string =
   "A transaction or a reserved connection keeps the role and settings of its session, and this " +

@@ -9,7 +9,7 @@ import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Result } from "../model/result.ts";
 import { kindOf, show } from "../ports/inspector.ts";
 import type { TypedFragment } from "../statement/sql-tag.ts";
-import type { StatementOwner } from "../statement/tag/fragment.ts";
+import type { SessionOwner } from "../sessions/state.ts";
 import { readSql, type Sql } from "./statement.ts";
 
 /**
@@ -44,7 +44,7 @@ export const MAX_STATEMENTS = 250_000;
 
 /** Reads the statements of a batch. Throws an `OptionError`. */
 export function readBatch(
-  sender: StatementOwner,
+  sender: SessionOwner,
   statements: BatchStatements,
 ): GivenStatement[] {
   const isList = Array.isArray(statements);

@@ -154,6 +154,8 @@ export type SessionDefaults = Pick<
 export interface SessionTerms extends SessionDefaults {
   readonly settings?: SessionSettings | undefined;
   readonly withoutTenant?: boolean;
+  /** The settings of the outermost session that has any, among this one and those from which it inherits. */
+  readonly outermost?: SessionSettings | undefined;
   /** Equal for all sessions of one request. */
   readonly request?: RequestIdentity | undefined;
   /** @internal */

@@ -14,6 +14,8 @@ import {
   type SqlFragment,
   type StatementOwner,
 } from "../statement/tag/fragment.ts";
+import { reportRefused } from "../sessions/deferred-call.ts";
+import type { SessionOwner } from "../sessions/state.ts";
 import { kindOf, show } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
@@ -21,21 +23,26 @@ export type Sql = string | SqlFragment;
 
 const NO_PARAMS: readonly unknown[] = [];
 
-/** Reads one statement. Throws an `OptionError` if it is neither a text nor a fragment. */
+/** Reads one statement. If that throws, an open transaction of `sender` has failed. */
 export function readSql(
-  sender: StatementOwner,
+  sender: SessionOwner,
   statement: Sql,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
-  if (typeof statement !== "string") return readFragment(sender, statement, params);
-  if (params === undefined) return { text: statement, params: NO_PARAMS };
-  if (!Array.isArray(params)) {
-    refuseParams(
-      params,
-      "a list with one value for each placeholder. Options are the third argument",
-    );
+  try {
+    if (typeof statement !== "string") return readFragment(sender, statement, params);
+    if (params === undefined) return { text: statement, params: NO_PARAMS };
+    if (!Array.isArray(params)) {
+      refuseParams(
+        params,
+        "a list with one value for each placeholder. Options are the third argument",
+      );
+    }
+    return { text: statement, params };
+  } catch (error) {
+    reportRefused(sender, error);
+    throw error;
   }
-  return { text: statement, params };
 }
 
 function readFragment(

@@ -43,6 +43,13 @@ export async function deferCall<T>(
   }
 }
 
+/** Reports a statement that could not be built to its transaction, after the statements that were made before it. */
+export function reportRefused({ client, onRefused }: SessionOwner, error: unknown): void {
+  if (!onRefused) return;
+  if (client.deferredCalls === 0) onRefused(error);
+  else void deferCall(client, () => Promise.resolve(onRefused(error)));
+}
+
 /** How a deferred statement reports its error. */
 interface Reporting {
   /** If nobody awaits it, its error is no unhandled rejection. */

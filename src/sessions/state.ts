@@ -11,7 +11,7 @@ import type {
   FailoverSettings,
 } from "../failover/state.ts";
 import type { StatementOwner } from "../statement/tag/fragment.ts";
-import type { SessionContext, TenantRefusal } from "./session-context.ts";
+import type { RequestIdentity, SessionContext, TenantRefusal } from "./session-context.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
 
 /** The settings for reading your own writes. */
@@ -43,7 +43,13 @@ export interface SessionClient extends FailoverClient {
 }
 
 /** A session, a transaction or a reserved connection, as the owner of its statements. */
-export type SessionOwner = StatementOwner<SessionClient>;
+export interface SessionOwner extends StatementOwner<SessionClient> {
+  /** Equal for a session with settings and all sessions inside it. */
+  readonly outermost: object | undefined;
+  readonly request: RequestIdentity | undefined;
+  /** Fails the open transaction for a statement that could not be built. Call it through `reportRefused`. */
+  readonly onRefused: ((error: unknown) => void) | undefined;
+}
 
 /** The owner of connections: the process, or one request in Workers. */
 export interface SessionScope extends FailoverScope {

@@ -54,6 +54,8 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   lastTurn: Promise<unknown> = Promise.resolve();
   /** A BEGIN that its caller takes for done, until the server has answered it. */
   begin: QueuedStatement | undefined;
+  /** Why the open transaction has failed without the server's knowledge (`refused-statement.ts`). */
+  refused: { readonly error: unknown } | undefined;
 
   constructor(scope: SessionScope, terms: Terms, needsPrimary: boolean) {
     super(scope.client.runtime.clock);
@@ -62,6 +64,9 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
     this.terms = terms;
     this.needsPrimary = needsPrimary;
   }
+
+  /** Whether a transaction is open, and has not failed. */
+  protected abstract get isCommittable(): boolean;
 
   abstract mayStartAgain(): boolean;
 
@@ -92,6 +97,16 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   /** Why the caller may not add a statement now. */
   refusal(): UsageError | undefined {
     return this.exclusiveUse ? new UsageError(this.exclusiveUse.refusal) : this.otherSettings?.();
+  }
+
+  /** Records a statement that was not sent because of its values. MySQL continues after a failed statement. */
+  noteRefused(error: unknown): void {
+    if (this.client.dialect === "postgres" && this.isCommittable) this.refused = { error };
+  }
+
+  /** The same for a statement that did not reach the queue: it fails after those that were asked for before it. */
+  noteRefusedInTurn(error: unknown): void {
+    this.lastTurn = this.lastTurn.then(() => this.noteRefused(error));
   }
 
   /** A statement that can be repeated, and selects the endpoint for all that follow. */

@@ -107,7 +107,7 @@ export class MovableTransaction {
     const holder = this.#holder, { text, transfer, settings } = call;
     const { classification } = holder.planOf(call);
     // A move would make an open transaction of a failed one.
-    if (holder.connection?.transactionState === "failed") return true;
+    if (holder.refused || holder.connection?.transactionState === "failed") return true;
     if (classification.statements !== 1 || transfer || isReplacedPrimary(holder.client, endpoint)) {
       return false;
     }

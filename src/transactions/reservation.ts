@@ -30,6 +30,7 @@ import { ConnectionHolder } from "./connection-holder.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { findPrimaryAgain, isReplacedPrimary } from "./pinned-statement.ts";
 import { endStatement } from "./queued-statement.ts";
+import { commitsRefused, rollBackInstead } from "./refused-statement.ts";
 import { refuseWithoutSessions, watchLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
@@ -128,6 +129,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Whether nothing was done on the connection, and the reservation has not ended. */
   get isReplaceable(): boolean {
     return this.#isUnused && !this.#isDestroyed && !this.isLost;
+  }
+
+  protected get isCommittable(): boolean {
+    return stateOf(this) === "open";
   }
 
   mayStartAgain(): boolean {
@@ -365,6 +370,9 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   async #runOnce(call: ReservedCall, timeoutMs: number): Promise<Result> {
     const endpoint = this.endpoint as HealthEndpoint;
     if (this.isReplaced(endpoint)) this.#end(noLongerPrimary(endpoint), "transaction lost");
+    if (commitsRefused(this, call)) {
+      return await rollBackInstead(this, call, (rollback) => this.#runOnce(rollback, timeoutMs));
+    }
     const plan = this.planOf(call);
     if (plan.loss) await refuseLoss(this, plan, call);
     if (!this.lease || this.#loss || this.#isDestroyed) throw this.#lostError();

@@ -45,7 +45,7 @@ export async function prepareRetry(
   run: ReservedRun,
   error: unknown,
 ): Promise<void> {
-  if (!isHoldfastError(error)) throw error;
+  if (!isHoldfastError(error) || holder.refused) throw error;
   if (run.lost && error.kind === "readOnly") throw wroteAfterAll(run.lost);
   if (run.exchanges === MAX_EXCHANGES) throw error;
   holder.writes ||= error.kind === "readOnly";

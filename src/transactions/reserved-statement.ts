@@ -59,9 +59,10 @@ export interface ReservedCall extends InsideCall, Pick<Call, "intent" | "timeout
 
 type Holder = ConnectionHolder<ReserveTerms>;
 
-/** The last state that the database reported, unless a BEGIN is deferred; `idle` also for connectors that report none. */
-export function stateOf({ connection, begin }: Holder): TransactionState {
+/** The last state that the database reported, unless it lacks a BEGIN or a refusal; `idle` also for connectors that report none. */
+export function stateOf({ connection, begin, refused }: Holder): TransactionState {
   if (!connection) return "idle";
+  if (refused) return "failed";
   if (begin) return "open";
   return connection.transactionState ?? (connection.inTransaction === true ? "open" : "idle");
 }

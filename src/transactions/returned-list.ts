@@ -1,11 +1,11 @@
 /**
  * The function of a transaction or a savepoint may return a list of statements, as in postgres.js and Neon's driver. The
- * list is awaited as a part of the function: the server knows nothing of a statement that failed before it was sent, and
- * would commit the others.
+ * list is awaited as a part of the function, so that it is committed whole or not at all.
  *
  * @module
  */
 
+import { reportIfUnhandled } from "../async/unhandled-rejection.ts";
 import { wait } from "../async/wait.ts";
 import { UsageError } from "../errors.ts";
 import { foreignSqlOf, hasMethod } from "../model/values/parameter-rule.ts";
@@ -39,7 +39,12 @@ export async function runAwaitingList<Transaction, T>(
   }
   const value = await (isLazy(returned) ? returned.startIn(tx) as Promise<T> : returned);
   if (Array.isArray(value)) {
-    await allSucceed(startAll(value, tx), (ended) => unlessIdle(ended, connection));
+    const pending = await allSucceed(startAll(value, tx), (ended) => unlessIdle(ended, connection));
+    if (pending.length > 0 && connection.state === "open") {
+      // A lazy statement that still runs was awaited elsewhere.
+      const promises = new Set<unknown>(value.flat(MAX_DEPTH - 1));
+      pending.filter((one) => promises.has(one)).forEach(reportIfUnhandled);
+    }
   }
   return value;
 }
@@ -59,15 +64,23 @@ function startAll(
   return started;
 }
 
-/** Rejects with the first error, but only after the wait: a statement after the rollback to a savepoint would be committed. */
+/**
+ * Resolves to the promises that are still pending after the wait. Rejects with the first error, but only after the wait: a
+ * statement after the rollback to a savepoint would be committed.
+ */
 async function allSucceed(
   started: readonly Promise<unknown>[],
   waitFor: (ended: Promise<unknown>) => Promise<unknown>,
-): Promise<void> {
-  if (started.length === 0) return;
-  const errors: unknown[] = [];
-  await waitFor(Promise.all(started.map((one) => one.catch((error) => errors.push(error)))));
+): Promise<readonly Promise<unknown>[]> {
+  if (started.length === 0) return started;
+  const errors: unknown[] = [], pending = new Set(started);
+  await waitFor(
+    Promise.all(
+      started.map((one) => one.then(() => pending.delete(one), (error) => errors.push(error))),
+    ),
+  );
   if (errors.length > 0) throw errors[0];
+  return [...pending];
 }
 
 /**
@@ -88,7 +101,7 @@ async function unlessIdle(
     if (await wait(scope, terms.signal, limitMs, ended) !== "late") return;
   }
   if (scope.client.settings.warnings === false) return;
-  // Also beside a logger: no event tells of this, and the promise's later error is no unhandled rejection any more.
+  // Also beside a logger: no event tells of this.
   scope.client.runtime.warn?.(
     `holdfast: a transaction ends without a promise in the list that its function returned: no statement ran for ${limitMs} ms. ` +
       "Return Promise.all(list) to wait for it, or return it in an object if it is to outlast the transaction",

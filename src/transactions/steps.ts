@@ -8,9 +8,10 @@
 import { createAttempt } from "../call/begin-attempt.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
-import type { Operation } from "../call/state.ts";
+import type { ClassifiedFailure, Operation } from "../call/state.ts";
 import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
+import { ParameterError } from "../errors.ts";
 import { reportSuccess } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
@@ -22,6 +23,7 @@ import { isBehind } from "../sessions/wait-for-position.ts";
 import { freshPace } from "../time/pace.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { endStatement, type QueuedStatement } from "./queued-statement.ts";
+import { admitAfterRefusal } from "./refused-statement.ts";
 import { findPrimaryAgain } from "./pinned-statement.ts";
 import { type RunRequest, send } from "../pool/send.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
@@ -202,11 +204,16 @@ export function judgeSteps(
     const because = holder.whyNoRetry(operations.at(-1)?.transfer !== undefined);
     const error = judged.failure?.passOn ?? toError(endpoint, operation, judged, because);
     if (at < from) throw error;
+    if (isRefusedByConnector(judged)) holder.noteRefused(error);
     failed = { error, at: at - from, isKnown };
   }
   endStatement(begin);
   holder.begin = undefined;
   return { results, failed };
+}
+
+function isRefusedByConnector({ failure, outcome }: ClassifiedFailure): boolean {
+  return failure?.origin === "client" && outcome.kind === "statement" && outcome.executed === "no";
 }
 
 /** Judges a single statement. `undefined`: only the BEGIN was sent, and sending the statement again throws its refusal. */
@@ -304,11 +311,16 @@ function prepareSteps(
     : [];
   try {
     for (const one of group) {
-      operations.push(prepareOperation(scope, holder.callOf(one, timeoutMs)));
+      const operation = prepareOperation(scope, holder.callOf(one, timeoutMs));
+      if (holder.refused) admitAfterRefusal(holder, one.call);
+      operations.push(operation);
     }
   } catch (error) {
     // A later one is refused again when it is the first.
-    if (operations.length === 0) throw error;
+    if (operations.length === 0) {
+      if (error instanceof ParameterError) holder.noteRefused(error);
+      throw error;
+    }
   }
   return operations as [Operation, ...Operation[]];
 }

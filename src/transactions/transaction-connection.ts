@@ -70,6 +70,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     this.breaks = call.breaks;
   }
 
+  protected get isCommittable(): boolean {
+    return !this.refused && this.connection?.transactionState !== "failed";
+  }
+
   mayStartAgain(): boolean {
     return this.begin !== undefined || this.terms.attempts > 1;
   }

@@ -23,6 +23,7 @@ import type { SessionClient } from "../sessions/state.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
 import { endLocks, namesLock } from "../call/end-locks.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
+import { notCommitted } from "./refused-statement.ts";
 import { Savepoints } from "./savepoints.ts";
 import {
   controlStatement,
@@ -87,6 +88,12 @@ export class OpenTransaction {
     });
   }
 
+  /** Fails the transaction, after the statements already asked for. */
+  refuse(error: unknown): void {
+    this.#gathered = undefined;
+    this.connection.noteRefusedInTurn(error);
+  }
+
   /** Adds a statement to those that `flush` or `commit` sends. None of them runs after one that has failed. */
   defer(statement: QueuedStatement): void {
     this.#noteSessionUse(statement.call);
@@ -132,10 +139,11 @@ export class OpenTransaction {
     if (connection.opening) await connection.opening;
     if (connection.beginFailure) throw connection.beginFailure.error;
     const refusal = this.#listenRefusal ?? this.#savepoints?.refusal();
-    if (refusal !== undefined) {
+    if (refusal !== undefined || connection.refused) {
+      const error = refusal === undefined ? notCommitted(connection) : new UsageError(refusal);
       await this.#rollBackNow();
       await this.#end();
-      throw new UsageError(refusal);
+      throw error;
     }
     const queue = this.#deferred.splice(0);
     if (queue.length === 0 && connection.begin && connection.state === "open") {

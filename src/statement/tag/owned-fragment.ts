@@ -59,9 +59,10 @@ function hasSettingsOf(owner: StatementOwner, sender: StatementOwner): boolean {
   return owner.settings.entries.every(([name, value]) => present.get(name) === value);
 }
 
-/** Whether it would get the rights of the login, which nobody has asked for. */
+/** Whether it would get the rights of the login, which nobody has asked for. Another client has sessions of its own. */
 function losesTenant(owner: StatementOwner, sender: StatementOwner): boolean {
-  return tenantNames(owner).length > 0 && tenantNames(sender).length === 0 && !sender.withoutTenant;
+  return owner.client === sender.client && tenantNames(owner).length > 0 &&
+    tenantNames(sender).length === 0 && !sender.withoutTenant;
 }
 
 /** Whether it begins a statement, or contains one. */

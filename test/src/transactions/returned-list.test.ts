@@ -1,7 +1,10 @@
 /** How long the list of an async function delays the commit. */
 
-import { expect, test } from "vitest";
+import process from "node:process";
+import { setImmediate } from "node:timers/promises";
+import { expect, expectTypeOf, onTestFinished, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import type { Transaction } from "../../../mod.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { virtualRuntime } from "../../support/virtual.ts";
 import { next, soloStage, sqlError } from "../../support/stage/mod.ts";
@@ -33,6 +36,37 @@ test("a promise that is left behind gets a warning, also beside an observer", as
   expect(lines).toEqual([]);
   void await runtime.clock.runUntil(db.transaction(async () => [new Promise(() => {})]));
   expect(lines).toEqual([expect.stringContaining("Promise.all(list)")]);
+});
+
+test.each<[string, (late: Promise<unknown>) => unknown, string[]]>([
+  ["is an unhandled rejection", () => {}, ["CLOSED"]],
+  ["goes only to a later catch()", (late) => late.catch(String), []],
+  ["goes only to a later await", (late) => (async () => await late)().catch(String), []],
+  ["goes only to a later allSettled()", (late) => Promise.allSettled([late]), []],
+])("the error of a promise that is left behind %s", async (_, handle, expected) => {
+  const unhandled: unknown[] = [];
+  const listener = (error: { code: string }) => unhandled.push(error.code);
+  process.on("unhandledRejection", listener);
+  onTestFinished(() => void process.off("unhandledRejection", listener));
+  const { db, clock } = soloStage();
+  const service = new Promise<void>((resolve) => clock.after(6_000, resolve));
+  const [late] = await clock.runUntil(
+    db.transaction(async (tx) => [service.then(() => tx.query(INSERT))] as const),
+  );
+  void handle(late);
+  await clock.runUntil(service);
+  await setImmediate();
+  expect(unhandled).toEqual(expected);
+});
+
+test("a result of the type any is no list, and a generic list keeps its type", () => {
+  const { db } = soloStage();
+  expectTypeOf(() => db.transaction(() => JSON.parse("1"))).returns.resolves.toBeAny();
+  expectTypeOf(() => db.session().transaction(() => JSON.parse("1"))).returns.resolves.toBeAny();
+  const all = <List extends unknown[]>(
+    work: (tx: Transaction) => List,
+  ): Promise<{ [At in keyof List]: Awaited<List[At]> }> => db.transaction(work);
+  expectTypeOf(() => all(() => [Promise.resolve(1)])).returns.resolves.toEqualTypeOf<number[]>();
 });
 
 test("a list is awaited for as long as its statements go on", async () => {

@@ -3,7 +3,14 @@
 import { Readable } from "node:stream";
 import { describe, expect, test } from "vitest";
 import { copyTo } from "../../../adapters/integrations/copy/mod.ts";
-import { type Holdfast, lazySql, type Session, sql } from "../../../mod.ts";
+import {
+  type Holdfast,
+  lazySql,
+  type Session,
+  type SessionOptions,
+  sessionPerRequest,
+  sql,
+} from "../../../mod.ts";
 import { as, missing, NOBODY, tenants, WAYS, WHO } from "./tenants.ts";
 
 type Handle = Parameters<typeof lazySql>[0];
@@ -104,6 +111,7 @@ describe.skipIf(missing)("the session of a statement", () => {
       const found = [{ tenant: "t2" }];
       expect(await find(db, db.session({ settings: { work_mem: "8MB" } }))).toEqual(found);
       expect(await find(db, other)).toEqual(found);
+      expect(await other.withSession(() => find(db, other), as("t1"))).toEqual(found);
       expect(await db.transaction((tx) => find(db, tx))).toEqual(found);
       expect(await find(db.session(as("t2")), ann)).toEqual(found);
       expect(await find(db.session({ withoutTenant: true }), ann)).toEqual(found);
@@ -120,18 +128,102 @@ describe.skipIf(missing)("the session of a statement", () => {
   });
 
   test.each(WAYS)(
-    "%s: a lazy one runs where it was made, or else where it is awaited",
+    "%s: a lazy one runs for the tenant who awaits it, or else where it was made",
     async (way) => {
       await using db = place.open(way);
       const make = () => ({ query: lazySql(db)`${who}` });
       const asBob = ({ query }: ReturnType<typeof make>) => db.withSession(() => query, as("t2"));
       expect(await (await db.withSession(make, as("t1"))).query).toEqual(member("t1"));
-      expect(await asBob(await db.withSession(make, as("t1")))).toEqual(member("t1"));
+      expect(await asBob(await db.withSession(make, as("t1")))).toEqual(member("t2"));
+      expect(await asBob(await db.withSession(make))).toEqual(member("t2"));
+      expect(await asBob(await db.withSession(make, { withoutTenant: true }))).toEqual(NOBODY);
+      expect(await asBob({ query: lazySql(db.session())`${who}` })).toEqual(NOBODY);
       expect(await asBob({ query: lazySql(db.session(as("t1")))`${who}` })).toEqual(member("t1"));
       expect(await asBob(make())).toEqual(member("t2"));
       expect(await make().query).toEqual(NOBODY);
     },
   );
+
+  describe.each<SessionOptions>([
+    {},
+    { settings: { work_mem: "8MB" } },
+    { settings: { "app.request_id": "r1" } },
+    { role: "member" },
+  ])("inside a session with %j", (around) => {
+    test("a lazy write runs for the tenant who awaits it first, and only once", async () => {
+      await using db = place.open("direct");
+      await db.withSession(async () => {
+        const add = lazySql(db)`insert into entry values ('lazy') returning who as role, tenant`;
+        expect(await db.withSession(() => add, as("t1"))).toEqual(member("t1"));
+        await expect(db.withSession(() => add, as("t2"))).rejects.toMatchObject(REFUSED);
+        expect(await add).toEqual(member("t1"));
+      }, around);
+      expect((await db.execute("delete from entry")).rowsAffected).toBe(1);
+    });
+
+    test("a tenant's lazy statement keeps its tenant, and a tenant gets no rows of the login", async () => {
+      await using db = place.open("direct");
+      await db.withSession(async () => {
+        const make = () => [lazySql(db)`${who}`];
+        expect(await (await db.withSession(make, as("t1")))[0]).toEqual(member("t1"));
+        const [ofLogin] = make();
+        await ofLogin;
+        expect(await db.withSession(() => ofLogin, as("t1"))).toEqual(member("t1"));
+        const [ofAnn] = await db.withSession(make, as("t1"));
+        await expect(db.transaction(() => [ofAnn])).rejects.toMatchObject(REFUSED);
+      }, around);
+    });
+  });
+
+  test("an unrelated session with only a tenant's role gets its own rows", async () => {
+    await using db = place.open("direct");
+    const shared = lazySql(db)`${who}`;
+    await db.withSession(() => shared, as("t1"));
+    expect(await db.withSession(() => shared, { role: "member" })).toEqual([{
+      role: "member",
+      tenant: null,
+    }]);
+  });
+
+  test("a cached lazy read, with its subquery, gives each request its own rows", async () => {
+    await using db = place.open("direct");
+    const tag = lazySql(db);
+    let cached: Promise<unknown> | undefined;
+    const handler = sessionPerRequest(db, async (request: Request) => {
+      const tenant = new URL(request.url).pathname.slice(1);
+      return await db.withSession(async () => {
+        cached ??= tag`select * from (${tag`${who}`}) s`;
+        expect(await cached).toBe(await cached);
+        return Response.json(await cached);
+      }, tenant ? as(tenant) : {});
+    });
+    for (const tenant of ["t1", "t2", "", "t1"]) {
+      const response = await handler(new Request(`http://localhost/${tenant}`));
+      expect(await response.json()).toEqual(tenant ? member(tenant) : NOBODY);
+    }
+  });
+
+  test.each(["select tenant()", "select from doc for update", "delete from entry"])(
+    "one tenant's lazy %j is refused for another, before and after it has run",
+    async (text) => {
+      await using db = place.open("direct");
+      const [query] = await db.withSession(() => [lazySql(db)`${sql.raw(text)}`], as("t1"));
+      for (let run = 0; run < 2; run++) {
+        await expect(db.withSession(() => query, as("t2"))).rejects.toMatchObject(REFUSED);
+        await expect(db.session(as("t2")).transaction(() => [query])).rejects.toMatchObject(
+          REFUSED,
+        );
+        await db.withSession(() => query, as("t1"));
+      }
+    },
+  );
+
+  test("a session's lazy statement that a tenant's transaction has run is refused for another", async () => {
+    await using db = place.open("direct");
+    const query = lazySql(db.session())`${who}`;
+    expect(await db.session(as("t1")).transaction(() => query)).toEqual(member("t1"));
+    await expect(db.withSession(() => query, as("t2"))).rejects.toMatchObject(REFUSED);
+  });
 
   test("a tag that was made in one session serves the next", async () => {
     await using db = place.open("direct");
@@ -143,7 +235,7 @@ describe.skipIf(missing)("the session of a statement", () => {
     await using db = place.open("direct", { requireTenant: "app.tenant" });
     const shared = lazySql(db)`${who}`;
     const rows = await db.withSession(() => shared, as("t1"));
-    await expect(db.withSession(() => shared, as("t2"))).rejects.toMatchObject(REFUSED);
+    expect(await db.withSession(() => shared, as("t2"))).toEqual(member("t2"));
     await expect(shared).rejects.toMatchObject(REFUSED);
     expect(await db.withSession(() => shared, as("t1"))).toBe(rows);
   });
@@ -152,7 +244,7 @@ describe.skipIf(missing)("the session of a statement", () => {
     await using db = place.open("direct");
     const shared = lazySql(db)`${who}`;
     const rows = await db.withSession(() => shared, as("t1"));
-    await expect(db.session(as("t2")).transaction(() => [shared])).rejects.toMatchObject(REFUSED);
+    expect(await db.session(as("t2")).transaction(() => [shared])).toEqual([member("t2")]);
     expect(await db.session(as("t1")).transaction(() => shared)).toBe(rows);
   });
 

@@ -5,15 +5,20 @@ import fc from "fast-check";
 import postgres from "postgres";
 import { beforeAll, describe, expect, test } from "vitest";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
-import { type Holdfast, lazySql } from "../../../../mod.ts";
+import { type Holdfast, lazySql, type Transaction } from "../../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 
 type Statement = Promise<unknown[] & { count: number }>;
 type Tag = (strings: TemplateStringsArray, ...values: unknown[]) => Statement;
 
+/** Begins a transaction or a savepoint. */
+type Begin = (work: (sql: Tag, savepoint: Begin) => unknown) => Promise<unknown>;
+
 interface Driver {
   readonly sql: Tag;
-  readonly begin: (work: (sql: Tag) => unknown) => Promise<unknown>;
+  readonly begin: Begin;
+  /** postgres.js 3.4.9 can commit before it has looked at the values of a statement that is not awaited. */
+  readonly afterUnawaited?: (statement: Promise<unknown>) => Promise<unknown>;
   readonly batch: (statements: Statement[]) => Promise<unknown[][]>;
 }
 
@@ -83,8 +88,21 @@ const transactionStep = fc.record({
   name: fc.constantFrom("transaction", "returned list", "batch"),
   steps: fc.array(simpleStep, { maxLength: 8 }),
 });
+/** Both drivers refuse the first two, and the server the third. */
+const BAD_VALUES = [undefined, { id: 1n }, "no number"];
+/** A transaction that goes on after its errors. */
+const carelessStep = fc.record({
+  writes: fc.array(
+    fc.record({
+      value: fc.oneof({ arbitrary: fc.nat(30), weight: 3 }, fc.constantFrom(...BAD_VALUES)),
+      isAwaited: fc.boolean(),
+      place: fc.constantFrom("transaction", "savepoint that catches", "savepoint that throws"),
+    }),
+    { minLength: 1, maxLength: 5 },
+  ),
+});
 const programs = fc.array(
-  fc.oneof({ arbitrary: simpleStep, weight: 8 }, { arbitrary: transactionStep, weight: 1 }),
+  fc.oneof({ arbitrary: simpleStep, weight: 8 }, transactionStep, carelessStep),
   { minLength: 5, maxLength: 40, size: "max" },
 );
 type ValueOf<A> = A extends fc.Arbitrary<infer T> ? T : never;
@@ -122,6 +140,22 @@ async function runTransaction(
   });
 }
 
+/** The drivers have different errors for a commit that fails, so this only says whether it does. */
+function runCareless(driver: Driver, { writes }: ValueOf<typeof carelessStep>): Promise<boolean> {
+  return driver.begin(async (outer, savepoint) => {
+    for (const { value, isAwaited, place } of writes) {
+      const work = async (sql: Tag) => {
+        await sql`insert into log values (-1)`;
+        const write = sql`insert into log values ((${value}::jsonb #>> '{}')::int)`;
+        if (place === "savepoint that throws") return void await write;
+        const caught = write.catch(String);
+        await (isAwaited ? caught : driver.afterUnawaited?.(caught));
+      };
+      await (place === "transaction" ? work(outer) : savepoint(work)).catch(String);
+    }
+  }).then(() => true, () => false);
+}
+
 /** Which of a list's errors comes first depends on when a driver checks the values. */
 function failureOf(error: { code: string; sqlState?: string }, isOfList: boolean): string {
   const code = (error.sqlState ?? error.code).replace("UNDEFINED_VALUE", "PARAMETER");
@@ -142,10 +176,13 @@ async function run(driver: Driver, program: ValueOf<typeof programs>) {
   for (const step of program) {
     try {
       if ("steps" in step) results.push(await runTransaction(driver, kept, step));
+      else if ("writes" in step) results.push(await runCareless(driver, step));
       else if (step.name in BUILD) void runStep(sql, kept, step);
       else results.push(await runStep(sql, kept, step));
     } catch (error) {
       results.push(failureOf(error as never, "steps" in step));
+      // postgres.js 3.4.9 hangs after two refused statements in a row.
+      await sql`select`;
     }
   }
   const t = seen(await sql`select * from t order by id`);
@@ -164,6 +201,10 @@ async function inTurn<Rows>(statements: Promise<Rows>[]): Promise<Rows[]> {
   return results;
 }
 
+function withTag(work: Parameters<Begin>[0]): (tx: Transaction) => Promise<unknown> {
+  return (tx) => work(lazySql(tx), (inner) => tx.savepoint(withTag(inner))) as Promise<unknown>;
+}
+
 describe.skipIf(whyNoCluster())(`lazySql beside postgres.js ${whyNoCluster() ?? ""}`, () => {
   let db: Holdfast;
   let reference: Driver;
@@ -178,10 +219,11 @@ describe.skipIf(whyNoCluster())(`lazySql beside postgres.js ${whyNoCluster() ?? 
       sql: bare as never,
       begin: (work) =>
         bare.begin((sql) => {
-          const returned = work(sql as never);
+          const returned = work(sql as never, sql.savepoint as never);
           // postgres.js 3.4.9 can hang if it finds an `undefined` while another statement is under way.
           return Array.isArray(returned) && hasUndefined(returned) ? inTurn(returned) : returned;
         }),
+      afterUnawaited: (statement) => statement,
       batch: async (list) => {
         const results = await bare.begin((sql) => inTurn(list.map((one) => sql`${one as never}`)));
         return results.map((rows) => [...rows]);
@@ -196,7 +238,7 @@ describe.skipIf(whyNoCluster())(`lazySql beside postgres.js ${whyNoCluster() ?? 
   function isLikeReference(sql: Tag) {
     const driver: Driver = {
       sql,
-      begin: (work) => db.transaction((tx) => work(lazySql(tx)) as Promise<unknown>),
+      begin: (work) => db.transaction(withTag(work)),
       batch: async (list) => (await db.batch(list as never)).map(({ rows }) => rows),
     };
     return fc.asyncProperty(programs, async (program) => {

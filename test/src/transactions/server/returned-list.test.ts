@@ -85,14 +85,6 @@ describe.skipIf(whyNoCluster())(`a returned list ${whyNoCluster() ?? ""}`, () =>
     });
   });
 
-  test("a refused statement whose error is caught does not prevent the commit", async () => {
-    await db.transaction((tx) => [
-      tx.sql`insert into t values (1)`,
-      tx.sql`insert into t values (${undefined})`.catch(String),
-    ]);
-    expect(await stored()).toEqual([1]);
-  });
-
   test("a lazy statement runs once in each attempt, unless it has run alone", async () => {
     const sql = lazySql(db);
     const early = sql`insert into t values (1)`, kept = sql`insert into t values (2)`;
