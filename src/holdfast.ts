@@ -52,6 +52,7 @@ import type { Tokens } from "./dispatch/tokens.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ClientState, ScopeSource } from "./client/client-state.ts";
 import { hasOthers } from "./health/hosts.ts";
+import * as internal from "./internal.ts";
 
 /**
  * A database client over several endpoints of one database. It chooses the endpoint for each statement, retries
@@ -68,7 +69,7 @@ export class Holdfast implements AsyncDisposable {
   #ofTools: Session | undefined;
   #closing: Promise<void> | undefined;
   /** @internal Whether `holdfastMiddleware` makes its session the current one unless told otherwise. */
-  isScopedByDefault = false;
+  [internal.isScopedByDefault] = false;
 
   /** @internal Made by {@link createHoldfast}. */
   constructor(
@@ -89,12 +90,12 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal The session in which a call runs now. */
-  current(): Session {
+  [internal.current](): Session {
     return this.#scoped.get() ?? this.#root;
   }
 
   /** @internal The options that a client was made of, for its Durable Objects; `undefined`: it is no client. */
-  static optionsOf(db: unknown): HoldfastOptions | undefined {
+  static [internal.optionsOf](db: unknown): HoldfastOptions | undefined {
     return typeof db === "object" && db !== null && #options in db ? db.#options : undefined;
   }
 
@@ -114,7 +115,7 @@ export class Holdfast implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().query<R>(statement, params, options);
+    return this[internal.current]().query<R>(statement, params, options);
   }
 
   /** Runs one statement on the primary, whatever the read preference. */
@@ -124,7 +125,7 @@ export class Holdfast implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().execute<R>(statement, params, options);
+    return this[internal.current]().execute<R>(statement, params, options);
   }
 
   /**
@@ -138,12 +139,12 @@ export class Holdfast implements AsyncDisposable {
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().stream<R>(statement, params, options);
+    return this[internal.current]().stream<R>(statement, params, options);
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get transferHost(): TransferHost {
-    return this.current().transferHost;
+  get [internal.transferHost](): TransferHost {
+    return this[internal.current]()[internal.transferHost];
   }
 
   /**
@@ -151,7 +152,7 @@ export class Holdfast implements AsyncDisposable {
    * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.current().sql<R>(strings, ...values);
+    return this[internal.current]().sql<R>(strings, ...values);
   }
 
   /**
@@ -177,7 +178,7 @@ export class Holdfast implements AsyncDisposable {
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().transaction(work as never, options); // the session has the same overloads
+    return this[internal.current]().transaction(work as never, options); // the session has the same overloads
   }
 
   /** Runs up to 250,000 statements in one transaction, and returns their results in order. All are committed, or none. */
@@ -192,7 +193,7 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<Result[]>;
   batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().batch(statements, options);
+    return this[internal.current]().batch(statements, options);
   }
 
   /**
@@ -211,7 +212,7 @@ export class Holdfast implements AsyncDisposable {
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this.current().reserve<T>(first as never, second); // the session has the same overloads
+    return this[internal.current]().reserve<T>(first as never, second); // the session has the same overloads
   }
 
   /**
@@ -260,12 +261,12 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal Runs `work` with `session` as the current one. */
-  runIn<T>(session: Session, work: () => T): T {
+  [internal.runIn]<T>(session: Session, work: () => T): T {
     return this.#scoped.run(session, work);
   }
 
   /** @internal The current session, for the wrappers of requests. */
-  scoped(): CurrentSession<Session> {
+  [internal.scoped](): CurrentSession<Session> {
     return this.#scoped;
   }
 
@@ -273,12 +274,12 @@ export class Holdfast implements AsyncDisposable {
    * @internal The session in which an ORM runs a statement now: the current one, or else one that all ORMs share. An
    * application may have one for each of its jobs, and expects to read with one what it has written with another.
    */
-  get sessionOfTools(): Session {
+  get [internal.sessionOfTools](): Session {
     return this.#scoped.get() ?? (this.#ofTools ??= this.session());
   }
 
   /** @internal A session with the bookmark of an HTTP request, which is ignored if it is invalid. */
-  requestSession(options: SessionOptions, bookmark: string | undefined): Session {
+  [internal.requestSession](options: SessionOptions, bookmark: string | undefined): Session {
     return openForVisitor((all) => this.session(all), options, bookmark);
   }
 
@@ -300,7 +301,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
-    return this.current().tokens;
+    return this[internal.current]().tokens;
   }
 
   /** Statistics of all endpoints, from memory: no query is sent. */
@@ -338,7 +339,10 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal For the HTTP API: renews old results of health checks. Resolves to whether a primary can serve a call. */
-  checkHealth(question: HealthQuestion, keep: (work: Promise<unknown>) => void): Promise<boolean> {
+  [internal.checkHealth](
+    question: HealthQuestion,
+    keep: (work: Promise<unknown>) => void,
+  ): Promise<boolean> {
     return checkHealth(this.#client, question, keep);
   }
 
@@ -486,7 +490,7 @@ export class Holdfast implements AsyncDisposable {
     if ((persistentIO || here === undefined) && scoped === undefined) {
       return this.#closing ??= closeClient(this.#client, timeoutMs);
     }
-    return scopeOfRequest(scoped?.internals.source ?? this.#source)?.settle(timeoutMs) ??
+    return scopeOfRequest(scoped?.[internal.parts].source ?? this.#source)?.settle(timeoutMs) ??
       Promise.resolve();
   }
 

@@ -47,6 +47,7 @@ import { Transaction } from "./transaction.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client/client-state.ts";
 import type { SessionInternals } from "./dispatch/current-session.ts";
 import type { DriverOptions } from "./ports/connector.ts";
+import * as internal from "./internal.ts";
 
 /** Calls that belong together, such as those of one request or unit of work. A session sees its own writes. */
 export class Session implements AsyncDisposable {
@@ -127,16 +128,16 @@ export class Session implements AsyncDisposable {
   ): AsyncIterableIterator<R> {
     if (!(this instanceof Session)) refuseDetached();
     const streaming = required(this.#has, "streaming");
-    return streaming.stream<R>(this.transferHost, statement, params, options);
+    return streaming.stream<R>(this[internal.transferHost], statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
-  get statementOwner(): SessionOwner {
+  get [internal.statementOwner](): SessionOwner {
     return this.#owner;
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get transferHost(): TransferHost {
+  get [internal.transferHost](): TransferHost {
     return {
       kind: "session",
       owner: this.#source,
@@ -308,7 +309,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal For an entry that stands in for a driver (`holdfast/pg`). */
-  get internals(): SessionInternals<Session> {
+  get [internal.parts](): SessionInternals<Session> {
     const source = this.#source;
     return {
       client: this.#client,
@@ -326,7 +327,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal One query in a read-only transaction that is rolled back, for `holdfast/hono`. */
-  async queryReadOnly(
+  async [internal.queryReadOnly](
     text: string,
     params: readonly unknown[] | undefined,
     options: TransactionOptions,
@@ -345,7 +346,9 @@ export class Session implements AsyncDisposable {
   get tokens(): Tokens {
     const { Tokens } = required(this.#has, "exactlyOnce");
     const isRefused = this.#client.settings.tenantRefusal?.(this.#defaults) !== undefined;
-    const own = isRefused ? this.withDefaults({ ...this.#defaults, withoutTenant: true }) : this;
+    const own = isRefused
+      ? this[internal.withDefaults]({ ...this.#defaults, withoutTenant: true })
+      : this;
     return new Tokens(this.#client, own);
   }
 
@@ -365,28 +368,28 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal Its options, with the role and the settings that it inherits. */
-  get defaults(): SessionTerms {
+  get [internal.defaults](): SessionTerms {
     return this.#defaults;
   }
 
   /** @internal Whether it has made a write, or may have. */
-  get hasWritten(): boolean {
+  get [internal.hasWritten](): boolean {
     return this.#bookmarks?.own.hasWritten === true;
   }
 
   /** @internal The same session without its `signal`. */
-  withoutSignal(): Session {
+  [internal.withoutSignal](): Session {
     const { signal, ...defaults } = this.#defaults;
-    return signal ? this.withDefaults(defaults) : this;
+    return signal ? this[internal.withDefaults](defaults) : this;
   }
 
   /** @internal Not private: tsc would then assign the class to a variable, and no bundler could leave it out. */
-  withDefaults(defaults: SessionTerms): Session {
+  [internal.withDefaults](defaults: SessionTerms): Session {
     return new Session(this.#source, this.#has, defaults, this.#bookmarks);
   }
 
   /** @internal As `bookmark`, but never waits for the next primary: `holdfast/hono` can answer without one. */
-  async bookmarkIfAvailable(withinMs: number = Infinity): Promise<string | undefined> {
+  async [internal.bookmarkIfAvailable](withinMs: number = Infinity): Promise<string | undefined> {
     this.#refuseIfClosed();
     if (this.#bookmarks === undefined) return undefined;
     const { timeoutMs, signal } = this.#waitLimit;
@@ -501,7 +504,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal What a text does. `holdfast/kysely` and `holdfast/hono` choose by it how to run the text. */
-  planOf(text: string): Plan {
+  [internal.planOf](text: string): Plan {
     return planFor(this.#client.plans, text, this.#client.dialect);
   }
 }

@@ -13,6 +13,7 @@ import {
   cookieMaxAge,
 } from "./bookmark-cookie.ts";
 import type { CurrentSession, ScopedSession } from "./current-session.ts";
+import * as internal from "../internal.ts";
 
 /** What `withSession` provides. `S`: the public class `Session`. */
 export interface CookieSessionHost<S extends ScopedSession<S>, T> {
@@ -31,14 +32,14 @@ export async function runWithCookies<S extends ScopedSession<S> & BookmarkSource
   checkCookieJar(jar, options);
   const carried = bookmarkIn(jar);
   const session = sharingWrites(open(carried), scoped.get());
-  const { bookmarks, client } = session.internals;
+  const { bookmarks, client } = session[internal.parts];
   try {
     return await run(session);
   } finally {
     if (bookmarks?.own.hasWritten) {
       // A concurrent session has set the cookie, and an earlier position must not replace its one.
       if (bookmarkIn(jar) !== carried) bookmarks.own.expireBookmark();
-      const bookmark = await bookmarkSoon(session.withoutSignal());
+      const bookmark = await bookmarkSoon(session[internal.withoutSignal]());
       const isDropped = bookmark !== undefined && !await trySetCookie(jar, bookmark);
       if (isDropped && !bookmarks.isCarried && !scoped.hasWarned) {
         scoped.hasWarned = true;
@@ -55,8 +56,8 @@ function bookmarkIn(jar: CookieJar): string | undefined {
 
 /** Lets a nested session and the outer one see each other's writes, unless they have different bookmarks. */
 function sharingWrites<S extends ScopedSession<S>>(session: S, outer: S | undefined): S {
-  const { source, defaults, bookmarks, derive } = session.internals;
-  const shared = outer?.internals.bookmarks;
+  const { source, defaults, bookmarks, derive } = session[internal.parts];
+  const shared = outer?.[internal.parts].bookmarks;
   return bookmarks && shared?.adopt(bookmarks) ? derive(source, defaults, shared) : session;
 }
 

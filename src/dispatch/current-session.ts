@@ -16,13 +16,14 @@ import type { Result } from "../model/result.ts";
 import type { SessionTerms } from "../options/call.ts";
 import type { SessionReads } from "./session-reads.ts";
 import type { ClientState, IoScope, ScopeSource } from "../client/client-state.ts";
+import * as internal from "../internal.ts";
 
 /** The members of the public class `Session` that are used here. */
 export interface ScopedSession<S> {
-  readonly defaults: SessionTerms;
-  readonly internals: SessionInternals<S>;
-  withoutSignal(): S;
-  withDefaults(defaults: SessionTerms): S;
+  readonly [internal.defaults]: SessionTerms;
+  readonly [internal.parts]: SessionInternals<S>;
+  [internal.withoutSignal](): S;
+  [internal.withDefaults](defaults: SessionTerms): S;
 }
 
 /** What the asynchronous context holds. */
@@ -33,9 +34,10 @@ interface Frame<S> {
 }
 
 /** Whether a call has other rights in the session than outside. */
-function hasIdentity(session: { readonly defaults: SessionTerms } | undefined): boolean {
-  return session?.defaults.settings !== undefined || session?.defaults.withoutTenant === true ||
-    session?.defaults.request?.tenantRefusal !== undefined;
+function hasIdentity(session: { readonly [internal.defaults]: SessionTerms } | undefined): boolean {
+  return session?.[internal.defaults].settings !== undefined ||
+    session?.[internal.defaults].withoutTenant === true ||
+    session?.[internal.defaults].request?.tenantRefusal !== undefined;
 }
 
 /** The current session of one client. */
@@ -70,14 +72,14 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#local || !(hasIdentity(session) || hasIdentity(this.get()))) {
       return work();
     }
-    return this.#local.run({ session: session?.withoutSignal() }, work);
+    return this.#local.run({ session: session?.[internal.withoutSignal]() }, work);
   }
 
   /** Throws a `UsageError` if the runtime could lose the session's tenant, and the call would then run as the login. */
   checkRuntime(session: S): void {
     const fault = this.#runtime.asyncLocalFault?.();
-    if (fault === undefined || session.internals.client.settings.requiresTenant) return;
-    if (tenantNames(session.defaults).length === 0) return;
+    if (fault === undefined || session[internal.parts].client.settings.requiresTenant) return;
+    if (tenantNames(session[internal.defaults]).length === 0) return;
     throw new UsageError(
       `This session was refused, because a call could run without its role and settings: ${fault}, ` +
         "or set requireTenant, or query through db.session()",
@@ -104,10 +106,13 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     frame.phase = "awaiting";
     const end = (): void => {
       frame.phase = undefined;
-      frame.session = session?.withoutSignal();
-      if (frame.session?.defaults.withoutTenant !== true || frame.session.defaults.request) return;
-      frame.session = frame.session.withDefaults({
-        ...frame.session.defaults,
+      frame.session = session?.[internal.withoutSignal]();
+      if (
+        frame.session?.[internal.defaults].withoutTenant !== true ||
+        frame.session[internal.defaults].request
+      ) return;
+      frame.session = frame.session[internal.withDefaults]({
+        ...frame.session[internal.defaults],
         withoutTenant: false,
       });
     };

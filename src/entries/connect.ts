@@ -16,6 +16,7 @@ import { resolveOptions } from "../options/resolve.ts";
 import { ALL } from "./all-capabilities.ts";
 import { connectError, type OptionNames, targetPath } from "./connect-problems.ts";
 import { createHoldfast } from "./create-holdfast.ts";
+import * as internal from "../internal.ts";
 
 /** The second argument of `connect`: the client's options (docs/options.md). */
 export type ClientOptions = Omit<HoldfastOptions, "endpoints"> & {
@@ -52,7 +53,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   try {
     if (found.length === 0) {
       const db = createHoldfast(all);
-      db.isScopedByDefault = true;
+      db[internal.isScopedByDefault] = true;
       return db;
     }
     resolveOptions(all, ALL); // only for its problems
@@ -65,7 +66,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   // The client starts closed. If another option is invalid, this throws again.
   const unused = unusedConnector(driver);
   const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
-  const { client } = db.sessionOfTools.internals;
+  const { client } = db[internal.sessionOfTools][internal.parts];
   client.closed = true;
   client.deferredError = toError;
   return db;

@@ -24,6 +24,7 @@ import { type Bound, boundOf, withTimeout } from "../async/wait.ts";
 import { hasHttp } from "../call/query.ts";
 import type { Pool } from "../pool/pool.ts";
 import { RAW, sendText } from "../pool/send.ts";
+import * as internal from "../internal.ts";
 
 export type { HealthEndpoint, Lease, NativeStatement, RequestScope, Reservation };
 export { keepsSession, type ReservedCall } from "../transactions/reserved-statement.ts";
@@ -66,7 +67,7 @@ export class NativeSession {
   readonly #parts: SessionInternals<Session>;
 
   constructor(session: Session) {
-    this.#parts = session.internals;
+    this.#parts = session[internal.parts];
     this.client = this.#parts.client;
   }
 

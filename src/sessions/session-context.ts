@@ -12,6 +12,7 @@
 
 import { UsageError } from "../errors.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../model/session-settings.ts";
+import * as internal from "../internal.ts";
 
 /** The options of a session that determine the privileges of its calls. */
 export interface SessionIdentity {
@@ -35,7 +36,7 @@ export type TenantRefusal = (session: SessionIdentity) => Error | undefined;
  */
 export interface SessionContext {
   /** The session of the enclosing `withSession`, if there is one. */
-  get(): { readonly defaults: SessionIdentity } | undefined;
+  get(): { readonly [internal.defaults]: SessionIdentity } | undefined;
   /**
    * Runs `work` with `session` as the current session; `undefined`: with none. The context stays
    * unchanged if neither `session` nor the current session has a `SessionIdentity` option.
@@ -70,9 +71,9 @@ export function settingsGuard(
   { currentSession }: { readonly currentSession: SessionContext | undefined },
   own: SessionSettings | undefined,
 ): () => UsageError | undefined {
-  const atFirst = currentSession?.get()?.defaults.settings?.key;
+  const atFirst = currentSession?.get()?.[internal.defaults].settings?.key;
   return () => {
-    const key = currentSession?.get()?.defaults.settings?.key;
+    const key = currentSession?.get()?.[internal.defaults].settings?.key;
     const isOther = key !== undefined && key !== atFirst && key !== own?.key;
     return isOther ? new UsageError(OTHER_SETTINGS) : undefined;
   };

@@ -12,6 +12,7 @@ import { isPlainResponse } from "./exchange.ts";
 import type { Exchange } from "./frameworks.ts";
 import { h3EventIn, runH3Handler } from "./h3.ts";
 import { addHeaderTo } from "./node-response.ts";
+import * as internal from "../../../src/internal.ts";
 
 type Handler = () => Promise<unknown>;
 type PendingHeader = Promise<ResponseHeader | undefined> | undefined;
@@ -23,7 +24,7 @@ export class BookmarkDelivery {
   readonly #args: unknown[];
   readonly #exchange: Exchange;
   readonly #header: (() => PendingHeader) | undefined;
-  readonly #bookmarks: Session["internals"]["bookmarks"];
+  readonly #bookmarks: Session[typeof internal.parts]["bookmarks"];
   /** Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header. */
   readonly #isOutermost: boolean;
   #isH3 = false;
@@ -40,7 +41,7 @@ export class BookmarkDelivery {
     this.#args = args;
     this.#exchange = exchange;
     this.#header = header;
-    this.#bookmarks = session.internals.bookmarks;
+    this.#bookmarks = session[internal.parts].bookmarks;
     this.#isOutermost = this.#bookmarks?.isCarried === false;
     if (header !== undefined) this.#setCarried(true);
   }
@@ -85,6 +86,6 @@ export class BookmarkDelivery {
   }
 
   readonly #onMissed = (): void => {
-    if (this.#isOutermost && this.#session.hasWritten) warnOfDroppedBookmark(this.#db);
+    if (this.#isOutermost && this.#session[internal.hasWritten]) warnOfDroppedBookmark(this.#db);
   };
 }

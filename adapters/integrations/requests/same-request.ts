@@ -20,6 +20,7 @@ import {
   sharesCredential,
 } from "./request-origin.ts";
 import { unknownTenantRefusal } from "./unknown-tenant.ts";
+import * as internal from "../../../src/internal.ts";
 
 /** Stands for one wrapped function, or one middleware. */
 interface Wrapper {
@@ -67,7 +68,7 @@ export async function inRequest<T>(
   work: (adopt: (opened: Session) => Session) => Promise<T>,
 ): Promise<T> {
   const objects = objectsOf(exchange);
-  const scoped = db.scoped();
+  const scoped = db[internal.scoped]();
   const { outer, known, withheld } = findOuter(scoped, wrapper, exchange, objects);
   // A function that has neither a request nor a tenant to choose may call itself.
   const entry = outer === undefined && (objects.length > 0 || wrapper.hasSettings)
@@ -125,7 +126,7 @@ function findOuter(
   objects: readonly object[],
 ): Inheritance {
   const current = scoped.get();
-  const around = current?.defaults.request as KnownRequest | undefined; // from `adopt`
+  const around = current?.[internal.defaults].request as KnownRequest | undefined; // from `adopt`
   if (current && objects.some((one) => around?.objects?.has(one))) {
     return { outer: current, known: around };
   }
@@ -141,7 +142,9 @@ function findOuter(
   if (objects.length === 0) return isEntry ? {} : { outer: current, known: around };
   if (around?.objects !== undefined) return insideRequest(current, around, wrapper, exchange);
   const isCaller = isCalledByWithSession(scoped, wrapper, exchange);
-  return isCaller && !isEntry && current.defaults.withoutTenant !== true ? { outer: current } : {};
+  return isCaller && !isEntry && current[internal.defaults].withoutTenant !== true
+    ? { outer: current }
+    : {};
 }
 
 /** What an unknown request object inherits in the context of `around`: it is a copy, a subrequest or another visitor's. */
@@ -196,7 +199,7 @@ function forSubrequest(
   }
   if (wrapper !== entry || !wrapper.hasSettings || (isMadeHere && !isLocal(caller))) return current;
   // It looks as its caller did, so it could be another visitor's: it sees the writes, and gets a tenant of its own.
-  return current.withDefaults({ ...current.defaults, settings: undefined });
+  return current[internal.withDefaults]({ ...current[internal.defaults], settings: undefined });
 }
 
 /** Whether a request that inherits nothing could be a subrequest all the same. */
@@ -218,14 +221,12 @@ function mayBeSubrequest(exchange: Exchange, { exchange: caller, headers }: Arri
 
 /** The names of the settings without which a subrequest of `session` may have more rights. `undefined`: none. */
 function tenantOf(
-  { defaults, internals }: Session,
+  { [internal.defaults]: defaults, [internal.parts]: parts }: Session,
   { withheld = [] }: Arrival,
 ): Arrival["withheld"] {
   const all = [...tenantNames(defaults), ...defaults.withoutTenant === true ? [] : withheld];
   // `requireTenant` says which settings are the tenant's, and asks for them itself.
-  const names = internals.client.settings.requiresTenant
-    ? all.filter((one) => one === "role")
-    : all;
+  const names = parts.client.settings.requiresTenant ? all.filter((one) => one === "role") : all;
   return names.length === 0 ? undefined : names;
 }
 
@@ -247,8 +248,8 @@ function objectsOf({ request, incoming }: Exchange): object[] {
  * bookmark, but never those of another session: a server that was started in one has it in all its requests.
  */
 function forRequest(session: Session, request: KnownRequest, current?: Session): Session {
-  const { source, defaults, bookmarks, derive } = session.internals;
-  const outer = current?.defaults.request && current.internals.bookmarks;
+  const { source, defaults, bookmarks, derive } = session[internal.parts];
+  const outer = current?.[internal.defaults].request && current[internal.parts].bookmarks;
   const isShared = bookmarks !== undefined && outer?.adopt(bookmarks) === true;
   return derive(source, { ...defaults, request }, isShared ? outer : bookmarks);
 }

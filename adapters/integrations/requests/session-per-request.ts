@@ -36,6 +36,7 @@ import {
   settingsOf,
 } from "./request-settings.ts";
 import { inRequest } from "./same-request.ts";
+import * as internal from "../../../src/internal.ts";
 
 /**
  * The options of {@link sessionPerRequest}: the defaults of each request's session, and how to carry the session's
@@ -211,13 +212,13 @@ async function handle(
     const chosen = hasSettings(defaults) ? await settingsOf(db, defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
-    session = adopt(db.requestSession(options, carried));
+    session = adopt(db[internal.requestSession](options, carried));
   } catch (error) {
     if (!hasSettings(defaults)) throw error;
     return await refuseRequest(error, exchange, args);
   }
   const { response, hono, koa } = exchange;
-  const run = db.scoped().keeping(session);
+  const run = db[internal.scoped]().keeping(session);
   const delivery = carrier === "none" ? undefined : new BookmarkDelivery(
     db,
     session,
@@ -228,7 +229,7 @@ async function handle(
   if (delivery !== undefined) handler = delivery.attach(handler);
   let result: unknown;
   try {
-    result = await db.runIn(session, handler);
+    result = await db[internal.runIn](session, handler);
   } catch (thrown) {
     const added = await delivery?.headerForThrown(thrown);
     throw added ? responseWith(thrown as Response, added) : thrown;
@@ -262,7 +263,7 @@ function headerOfSession(
   carrier: BookmarkCarrier,
   carried: string | undefined,
 ): Promise<ResponseHeader | undefined> | undefined {
-  if (!session.hasWritten) return undefined;
+  if (!session[internal.hasWritten]) return undefined;
   return bookmarkSoon(session).then((bookmark) =>
     bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried)
   );
@@ -291,5 +292,6 @@ function emitIn(db: Holdfast, session: Session, target: unknown): void {
   const { emit } = emitter;
   const sessions = emitter[SESSIONS] ??= new Map<Holdfast, Session>();
   sessions.set(db, session);
-  emitter.emit = (...args) => db.runIn(sessions.get(db) ?? session, () => emit.apply(target, args));
+  emitter.emit = (...args) =>
+    db[internal.runIn](sessions.get(db) ?? session, () => emit.apply(target, args));
 }

@@ -5,6 +5,7 @@
  */
 
 import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
+import * as internal from "../../../src/internal.ts";
 
 /** The longest delay that `setTimeout` accepts, almost 25 days. */
 export const MAX_TIMEOUT_MS = 2_147_483_647;
@@ -29,7 +30,7 @@ export function assertClientOrSession(db: unknown): void {
 
 /** Whether it is the `tx` of `db.transaction()`, or a connection of `db.reserve()`. */
 export function isTransactionOrReserved(given: unknown): boolean {
-  return typeof given === "object" && given !== null && "statementOwner" in given &&
+  return typeof given === "object" && given !== null && internal.statementOwner in given &&
     !("reserve" in given);
 }
 
@@ -39,5 +40,5 @@ export function isTransactionOrReserved(given: unknown): boolean {
  */
 export function sessionOf(db: Holdfast | Session): Session {
   assertClientOrSession(db);
-  return "session" in db ? db.sessionOfTools : db;
+  return internal.sessionOfTools in db ? db[internal.sessionOfTools] : db;
 }

@@ -12,19 +12,18 @@ import { Transaction } from "../../../src/transaction.ts";
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 const api = read("docs/api.md");
 
-/** The name after a doc comment with `@internal`. Independent of the generator's parser, which is under test. */
-const INTERNAL = /@internal[^]*?\*\/\s*(?:(?:async|get|static) )?(\w+)/g;
 const UNKNOWN: object = { noSuchOption: true };
 
 describe("docs/api.md", () => {
   test.each([
-    { variable: "db", type: Holdfast, file: "src/holdfast.ts" },
-    { variable: "session", type: Session, file: "src/session.ts" },
-    { variable: "tx", type: Transaction, file: "src/transaction.ts" },
-    { variable: "connection", type: ReservedConnection, file: "src/reserved.ts" },
-  ])("has a heading for exactly the public members of $variable", ({ variable, type, file }) => {
-    const internal = new Set([...read(file).matchAll(INTERNAL)].map(([, name]) => name));
-    const names = Object.getOwnPropertyNames(type.prototype).filter((name) => !internal.has(name));
+    { variable: "db", type: Holdfast },
+    { variable: "session", type: Session },
+    { variable: "tx", type: Transaction },
+    { variable: "connection", type: ReservedConnection },
+  ])("has a heading for exactly the named members of $variable", ({ variable, type }) => {
+    const names = Object.getOwnPropertyNames(type.prototype).filter((name) =>
+      name !== "constructor"
+    );
     const headings = api.match(new RegExp(`(?<=^### ${variable}\\.)\\w+$`, "gm"));
     expect(headings?.toSorted()).toEqual(names.toSorted());
   });

@@ -8,21 +8,6 @@ import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { type Holdfast, sql } from "../../../mod.ts";
 import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 
-const INTERNAL = [
-  "constructor",
-  "current",
-  "runIn",
-  "scoped",
-  "requestSession",
-  "checkHealth",
-  "queryReadOnly",
-  "withoutSignal",
-  "withDefaults",
-  "bookmarkIfAvailable",
-  "planOf",
-  "begin",
-];
-
 describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
   let db: Holdfast;
   beforeAll(async () => {
@@ -66,6 +51,19 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
     await expect(db.sql`select * from t where ${condition}`).rejects.toThrow(/^(?!.*sql\.in)/);
   });
 
+  test("an application's own properties on a client, a session and an error disturb nothing", async () => {
+    const own = { current: 1, scoped: 1, defaults: 1, internals: 1, planOf: 1, transferHost: 1 };
+    Object.assign(db, own);
+    await db.withSession(async (session) => {
+      expect(Object.keys(session)).toEqual(["sql"]);
+      Object.assign(session, own, { session: 1 });
+      expect((await db.stream("select 1 as n").next()).value).toEqual({ n: 1 });
+      expect((await drizzle(session).execute("select 1 as n")).rows).toEqual([{ n: 1 }]);
+    });
+    const error = await db.query("select missing").catch((thrown) => thrown);
+    expect({ ...Object.assign(error, { retryLater: "soon" }) }.retryLater).toBe("soon");
+  });
+
   test.each(Object.entries<(work: (on: object) => Promise<void>) => Promise<void>>({
     client: (work) => work(db),
     session: (work) => work(db.session()),
@@ -78,7 +76,7 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
         const prototype = Object.getPrototypeOf(on);
         for (const name of Object.getOwnPropertyNames(prototype)) {
           const method = Reflect.getOwnPropertyDescriptor(prototype, name)?.value;
-          if (!method || name === "sql" || INTERNAL.includes(name)) continue;
+          if (!method || name === "sql" || name === "constructor") continue;
           for (const other of [undefined, { [name]: method }]) {
             await expect(async () => await method.call(other, {})).rejects.toThrow(
               "Write db.query(…)",

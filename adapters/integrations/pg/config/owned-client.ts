@@ -24,6 +24,7 @@ import {
   sharingKey,
 } from "./resolve.ts";
 import { NewClients, ServerLogin } from "./logins.ts";
+import * as internal from "../../../../src/internal.ts";
 
 /** The holdfast client or session through which a pool or a `pg` client sends its queries. */
 export interface Source {
@@ -112,7 +113,7 @@ function create(current: () => Server, countClients?: () => number): Owned {
     `${host}:${port}/${database}`,
     () => ({ count: 0, hasWarned: false }),
   );
-  const { bookmarks, client } = db.sessionOfTools.internals;
+  const { bookmarks, client } = db[internal.sessionOfTools][internal.parts];
   if (bookmarks !== undefined) bookmarks.own.shared = written;
   client.hasWarnedOfPooler = written.hasWarned;
   return {
@@ -155,7 +156,7 @@ export function toMs(value: unknown): number {
 
 /** Inside a session `db.close()` would leave the client open. */
 function close(db: Holdfast): Promise<void> {
-  const current = db.scoped();
+  const current = db[internal.scoped]();
   return current.get() === undefined ? db.close() : current.run(undefined, () => db.close());
 }
 

@@ -27,6 +27,7 @@ import {
 import { virtualRuntime } from "../../../support/virtual.ts";
 import { startWorkerd } from "../../../system/workerd/workerd.ts";
 import { listeningSessions, record, terminate, untilNoneListens } from "./listen-recorder.ts";
+import * as internal from "../../../../src/internal.ts";
 
 const ignore = (): void => {};
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
@@ -145,9 +146,11 @@ describe.skipIf(whyNoCluster())("db.listen()", () => {
     const tenant = new AsyncLocalStorage<string>();
     const seen = new Set<string>();
     const subscribe = (name: string) => {
-      const own = db.sessionOfTools;
+      const own = db[internal.sessionOfTools];
       const note = (what: string) => () =>
-        seen.add(`${name} ${what} ${tenant.getStore() ?? "none"} ${db.sessionOfTools === own}`);
+        seen.add(
+          `${name} ${what} ${tenant.getStore() ?? "none"} ${db[internal.sessionOfTools] === own}`,
+        );
       return db.listen("jobs", note("payload"), {
         onListen: note("listen"),
         onError: note("error"),

@@ -7,7 +7,7 @@ import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { type Holdfast, sql, type Transaction } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 
-type Handle = Pick<Transaction, "sql" | "query" | "execute" | "stream" | "transferHost">;
+type Handle = Pick<Transaction, "sql" | "query" | "execute" | "stream">;
 
 describe.skipIf(whyNoCluster())(`the tag that runs ${whyNoCluster() ?? ""}`, () => {
   let cluster: Cluster;

@@ -22,6 +22,7 @@ import { Run, type Scene } from "./run.ts";
 import type { Servers } from "./servers.ts";
 import type { Subject } from "./subject.ts";
 import { Comparer, Recorder } from "./witness.ts";
+import * as internal from "../../../../src/internal.ts";
 
 export interface Verdict {
   /** Those that docs/move-over.md does not allow. */
@@ -144,7 +145,8 @@ function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Progra
     makePool: (options) => new Pool(db, options),
     resets: false,
     // Inside the session that the pool has otherwise, so that each reads what the other wrote.
-    as: (tenant, work) => db.runIn(db.sessionOfTools, () => db.withSession(work, tenant)),
+    as: (tenant, work) =>
+      db[internal.runIn](db[internal.sessionOfTools], () => db.withSession(work, tenant)),
     onClose: () => db.close(),
   });
 }

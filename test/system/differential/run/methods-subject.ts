@@ -13,6 +13,7 @@ import type {
 import type { Program } from "../program.ts";
 import { LIMITS } from "./operator.ts";
 import type { Answer, Queryable, Subject, Transaction } from "./subject.ts";
+import * as internal from "../../../../src/internal.ts";
 
 /** `inSession`: the calls have to see each other's writes on a replica. */
 export function methodsSubject(holdfast: Holdfast, program: Program, inSession: boolean): Subject {
@@ -55,7 +56,7 @@ export function methodsSubject(holdfast: Holdfast, program: Program, inSession: 
     async as(tenant, work) {
       const inside = () => holdfast.withSession(work, tenant);
       db = holdfast;
-      await (outer === undefined ? inside() : holdfast.runIn(outer, inside));
+      await (outer === undefined ? inside() : holdfast[internal.runIn](outer, inside));
       db = outer ?? holdfast;
     },
     async close() {

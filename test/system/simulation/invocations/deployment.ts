@@ -14,6 +14,7 @@ import type { Store } from "../../../../src/ports/store.ts";
 import { Server } from "../../../support/stage/failover.ts";
 import { startStore, type StoreName } from "./stores.ts";
 import type { World } from "./world.ts";
+import * as internal from "../../../../src/internal.ts";
 
 export const REGIONS = 10;
 const LATENCY_MS = 5;
@@ -51,7 +52,8 @@ export class Deployment {
     for (let more = 1; more < plan.replicas; more++) this.#addServer("replica");
     this.#unreachable = scripted({ clock: world.clock, latencyMs: LATENCY_MS });
     this.#unreachable.condition = "silent";
-    const options = (): HoldfastOptions => Holdfast.optionsOf(this.client()) as HoldfastOptions;
+    const options = (): HoldfastOptions =>
+      Holdfast[internal.optionsOf](this.client()) as HoldfastOptions;
     this.#store = startStore(world, plan.store, options);
   }
 

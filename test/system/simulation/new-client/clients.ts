@@ -12,6 +12,7 @@ import type { Cluster } from "./cluster.ts";
 import { listen } from "./connector.ts";
 import type { History } from "./history.ts";
 import { KV_AGE_MS, staleKvNamespace } from "./stale-kv.ts";
+import * as internal from "../../../../src/internal.ts";
 
 export type Trace = (who: string, what: unknown) => void;
 export type Handler<T> = (db: Holdfast, ctx: Invocation) => Promise<T>;
@@ -38,7 +39,7 @@ export class Clients {
     this.#store = startStore(
       world,
       store,
-      () => Holdfast.optionsOf(this.#create("coordinator")) as HoldfastOptions,
+      () => Holdfast[internal.optionsOf](this.#create("coordinator")) as HoldfastOptions,
       staleKvNamespace(world),
     );
     this.warm = this.#create("warm");
