@@ -94,9 +94,9 @@ export class Holdfast implements AsyncDisposable {
     return this.#scoped.get() ?? this.#root;
   }
 
-  /** @internal The options that a client was made of, for its Durable Objects; `undefined`: it is no client. */
-  static [internal.optionsOf](db: unknown): HoldfastOptions | undefined {
-    return typeof db === "object" && db !== null && #options in db ? db.#options : undefined;
+  /** @internal The options that it was made of, for its Durable Objects. */
+  get [internal.options](): HoldfastOptions {
+    return this.#options;
   }
 
   /** The SQL dialect of the database. */
@@ -258,11 +258,6 @@ export class Holdfast implements AsyncDisposable {
       );
     }
     return await this.#opener.run(work, options);
-  }
-
-  /** @internal Runs `work` with `session` as the current one. */
-  [internal.runIn]<T>(session: Session, work: () => T): T {
-    return this.#scoped.run(session, work);
   }
 
   /** @internal The current session, for the wrappers of requests. */

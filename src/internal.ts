@@ -10,8 +10,7 @@
 // Of `Holdfast`.
 export const isScopedByDefault: unique symbol = Symbol.for("holdfast.isScopedByDefault");
 export const current: unique symbol = Symbol.for("holdfast.current");
-export const optionsOf: unique symbol = Symbol.for("holdfast.optionsOf");
-export const runIn: unique symbol = Symbol.for("holdfast.runIn");
+export const options: unique symbol = Symbol.for("holdfast.options");
 export const scoped: unique symbol = Symbol.for("holdfast.scoped");
 export const sessionOfTools: unique symbol = Symbol.for("holdfast.sessionOfTools");
 export const requestSession: unique symbol = Symbol.for("holdfast.requestSession");

@@ -32,6 +32,7 @@ import type { ReservedConnection } from "./reserved.ts";
 import { reserveTerms } from "./dispatch/reserving.ts";
 import { send, sendBatch, sendTransaction } from "./dispatch/sending.ts";
 import { SessionReads } from "./dispatch/session-reads.ts";
+import { sessionOwner } from "./dispatch/session-terms.ts";
 import { type BatchResults, type BatchStatements, readBatch } from "./options/batch.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
@@ -73,16 +74,7 @@ export class Session implements AsyncDisposable {
     this.#has = has;
     this.#defaults = defaults;
     this.#bookmarks = bookmarks;
-    const { settings, outermost, withoutTenant = false, request } = defaults;
-    this.#owner = {
-      client: source.client,
-      settings,
-      outermost,
-      withoutTenant,
-      request,
-      connection: undefined,
-      onRefused: undefined,
-    };
+    this.#owner = sessionOwner(source.client, defaults);
     this.sql = this.sql.bind(this);
     this.#reads = new SessionReads(source.client, defaults, bookmarks);
   }
@@ -345,11 +337,9 @@ export class Session implements AsyncDisposable {
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
     const { Tokens } = required(this.#has, "exactlyOnce");
-    const isRefused = this.#client.settings.tenantRefusal?.(this.#defaults) !== undefined;
-    const own = isRefused
-      ? this[internal.withDefaults]({ ...this.#defaults, withoutTenant: true })
-      : this;
-    return new Tokens(this.#client, own);
+    const client = this.#client, defaults = this.#defaults;
+    if (client.settings.tenantRefusal?.(defaults) === undefined) return new Tokens(client, this);
+    return new Tokens(client, this[internal.withDefaults]({ ...defaults, withoutTenant: true }));
   }
 
   /**

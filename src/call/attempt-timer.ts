@@ -90,8 +90,8 @@ export class AttemptTimer implements Entry, WatchedWork {
   }
 
   start(): void {
-    const { pool, operation: { signal, now } } = this.#attempt;
-    this.#client.requestWatchdog?.add(this, now);
+    const { pool, operation: { scope, signal, now } } = this.#attempt;
+    this.#client.requestWatchdog?.add(this, now, scope);
     // A signal that has fired already sends no event.
     if (signal?.aborted === true) this.abort();
     else if (signal !== undefined) pool.abortListeners.add(signal, this);

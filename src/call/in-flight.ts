@@ -5,7 +5,7 @@
  */
 
 import type { WatchedWork } from "../async/request-watchdog.ts";
-import type { CallClient } from "./state.ts";
+import type { CallClient, CallScope } from "./state.ts";
 
 /** One of them, in Workers: its request may be cut off, and then it must not be counted any more. */
 export interface RunningCall extends WatchedWork {
@@ -13,7 +13,8 @@ export interface RunningCall extends WatchedWork {
 }
 
 /** A call begins. The statements of a transaction are not counted: the transaction itself is. */
-export function beginCall(client: CallClient, until: number): RunningCall | undefined {
+export function beginCall(scope: CallScope, until: number): RunningCall | undefined {
+  const { client } = scope;
   client.running++;
   if (!client.requestWatchdog) return undefined;
   const presence: RunningCall = {
@@ -24,7 +25,7 @@ export function beginCall(client: CallClient, until: number): RunningCall | unde
       client.running--;
     },
   };
-  client.requestWatchdog.add(presence, client.runtime.clock.now());
+  client.requestWatchdog.add(presence, client.runtime.clock.now(), scope);
   return presence;
 }
 

@@ -68,7 +68,7 @@ async function run<R>(
   isForCaller: boolean,
 ): Promise<Result<R>> {
   const isCounted = !operation.pinnedConnection;
-  const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
+  const presence = isCounted ? beginCall(operation.scope, operation.deadlineAt) : undefined;
   try {
     for (let after: LastStep = "start";;) {
       try {

@@ -90,7 +90,7 @@ export function createClientState(
     deferredCalls: 0,
     over: false,
     cancels: runtime.persistentIO ? new Set() : new NoCuts(),
-    requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(),
+    requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(runtime.clock),
     running: 0,
     failedCalls: 0,
     onIdle: undefined,
@@ -328,6 +328,7 @@ export async function closeClient(
   cancelAll(client.cancels);
   await Promise.all(closed);
   client.deadlineTimers.stop();
+  client.currentSession?.close();
 }
 
 /** Waits until no call is under way. It polls where requests cannot share a promise. */

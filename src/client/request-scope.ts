@@ -59,7 +59,7 @@ export class RequestScope implements IoScope {
     this.client = client;
     this.waitUntil = waitUntil;
     this.#list = list;
-    this.heartbeat = list ? new Heartbeat(client.runtime.clock, () => list.beat(this)) : undefined;
+    this.heartbeat = list ? new Heartbeat(client.runtime.clock, () => this.#beat(list)) : undefined;
     this.isHere = requestCheck(client.runtime);
   }
 
@@ -148,6 +148,20 @@ export class RequestScope implements IoScope {
     for (const pool of pools) pool.destroyAll();
     cancelAll(this.cancels);
     await drained;
+  }
+
+  #beat(list: ScopeList): void {
+    this.#dropRemovedEndpoints();
+    list.beat(this);
+  }
+
+  /** Only its own request can close the connections to an endpoint that was removed, and a Durable Object does not end. */
+  #dropRemovedEndpoints(): void {
+    for (const [endpoint, pool] of this.#pools) {
+      if (this.client.endpoints.get(endpoint.id) === endpoint) continue;
+      pool.closeIdleOnes();
+      if (pool.size + pool.permits.waiting === 0) this.#pools.delete(endpoint);
+    }
   }
 
   get #isBusy(): boolean {

@@ -120,7 +120,13 @@ const AGAIN_MS = 10_000;
  * without being called.
  */
 export function closeWhenUnreachable(client: ClientState, held: object): void {
-  client.runtime.instances?.whenUnreachable(held, () => closeIfIdle(client));
+  const { instances } = client.runtime;
+  if (!instances) return;
+  // The registry must not keep a closed client: a listener or a connector of it may refer to `held`, and then neither
+  // would ever be collected.
+  const open = new Set([client]);
+  client.cancels.add(() => open.clear());
+  instances.whenUnreachable(held, () => open.forEach(closeIfIdle));
 }
 
 function closeIfIdle(client: ClientState): void {

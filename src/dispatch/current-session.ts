@@ -35,9 +35,9 @@ interface Frame<S> {
 
 /** Whether a call has other rights in the session than outside. */
 function hasIdentity(session: { readonly [internal.defaults]: SessionTerms } | undefined): boolean {
-  return session?.[internal.defaults].settings !== undefined ||
-    session?.[internal.defaults].withoutTenant === true ||
-    session?.[internal.defaults].request?.tenantRefusal !== undefined;
+  const terms = session?.[internal.defaults];
+  return terms?.settings !== undefined || terms?.withoutTenant === true ||
+    terms?.request?.tenantRefusal !== undefined;
 }
 
 /** The current session of one client. */
@@ -46,9 +46,13 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   readonly requests: WeakMap<object, object> = new WeakMap();
   /** Whether a wrapper has warned of a bookmark that it could not set, or is not to. */
   hasWarned = false;
+  /** Runs the work of each session with a tenant (`adapters/integrations/pg/config/lost-tenant.ts`). */
+  aroundTenant: (<T>(work: () => T) => T) | undefined;
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */
   #local: AsyncLocal<Frame<S>> | undefined;
+
+  #hadIdentity = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -72,7 +76,13 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#local || !(hasIdentity(session) || hasIdentity(this.get()))) {
       return work();
     }
-    return this.#local.run({ session: session?.[internal.withoutSignal]() }, work);
+    return this.#enter(this.#local, { session: session?.[internal.withoutSignal]() }, work);
+  }
+
+  close(): void {
+    // A timer of a tenant may still await a lazy statement with another tenant's rows. The storage of such a client is
+    // disabled when it is garbage-collected.
+    if (!this.#hadIdentity) this.#local?.disable();
   }
 
   /** Throws a `UsageError` if the runtime could lose the session's tenant, and the call would then run as the login. */
@@ -100,25 +110,27 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#local) throw new UsageError(NO_STORAGE);
     if (session !== undefined) this.checkRuntime(session);
     const frame: Frame<S> = { session, phase: "calling" };
-    const result = this.#local.run(frame, work);
+    const result = this.#enter(this.#local, frame, work);
     frame.phase = undefined;
     if (!(result instanceof Promise)) return result;
     frame.phase = "awaiting";
     const end = (): void => {
       frame.phase = undefined;
       frame.session = session?.[internal.withoutSignal]();
-      if (
-        frame.session?.[internal.defaults].withoutTenant !== true ||
-        frame.session[internal.defaults].request
-      ) return;
-      frame.session = frame.session[internal.withDefaults]({
-        ...frame.session[internal.defaults],
-        withoutTenant: false,
-      });
+      const terms = frame.session?.[internal.defaults];
+      if (terms?.withoutTenant !== true || terms.request) return;
+      frame.session = frame.session?.[internal.withDefaults]({ ...terms, withoutTenant: false });
     };
     if (isAwaited) return ending(result, end) as T;
     result.then(end, end);
     return result;
+  }
+
+  #enter<T>(local: AsyncLocal<Frame<S>>, frame: Frame<S>, work: () => T): T {
+    const { session } = frame, { aroundTenant } = this;
+    this.#hadIdentity ||= hasIdentity(session);
+    const isWrapped = aroundTenant && session && tenantNames(session[internal.defaults]).length > 0;
+    return local.run(frame, isWrapped ? () => aroundTenant(work) : work);
   }
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { SessionClient, SessionOwner } from "../sessions/state.ts";
 import type { SessionTerms } from "../options/call.ts";
 import type { ReadSession } from "../options/session.ts";
 import { type Capabilities, required } from "./capabilities.ts";
@@ -23,4 +24,18 @@ export function sessionTerms(
   const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
   const outermost = inherited ? around?.outermost : settings;
   return { ...given, settings, outermost, withoutTenant, request: around?.request };
+}
+
+/** A session with these terms, as the owner of its statements. */
+export function sessionOwner(client: SessionClient, terms: SessionTerms): SessionOwner {
+  const { settings, outermost, withoutTenant = false, request } = terms;
+  return {
+    client,
+    settings,
+    outermost,
+    withoutTenant,
+    request,
+    connection: undefined,
+    onRefused: undefined,
+  };
 }

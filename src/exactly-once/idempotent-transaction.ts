@@ -71,7 +71,7 @@ export async function runTransactionOnce<T>(
    */
   let thrownByWork: unknown;
   deposit(client.budget, clock.now());
-  const presence = beginCall(client, deadlineAt);
+  const presence = beginCall(scope, deadlineAt);
   try {
     for (let run = 1;; run++) {
       let failed: unknown;

@@ -452,7 +452,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const presence = this.#presence;
     if (presence === undefined && until !== undefined) return;
     // The new entry first: otherwise `close()` could see a count of 0 in between.
-    this.#presence = until === undefined ? false : beginCall(this.client, until);
+    this.#presence = until === undefined ? false : beginCall(this.scope, until);
     if (presence !== false) endCall(this.client, presence);
   }
 

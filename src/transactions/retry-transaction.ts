@@ -35,7 +35,7 @@ export async function runTransaction<T>(
   /** The error of the first run that may have been committed. */
   let doubt: HoldfastError | undefined;
   deposit(client.budget, clock.now());
-  const presence = beginCall(client, deadlineAt);
+  const presence = beginCall(scope, deadlineAt);
   try {
     for (let run = 1;; run++) {
       const isSecondCopy = doubt !== undefined && call.safety === "read";

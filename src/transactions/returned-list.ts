@@ -40,10 +40,10 @@ export async function runAwaitingList<Transaction, T>(
   const value = await (isLazy(returned) ? returned.startIn(tx) as Promise<T> : returned);
   if (Array.isArray(value)) {
     const pending = await allSucceed(startAll(value, tx), (ended) => unlessIdle(ended, connection));
-    if (pending.length > 0 && connection.state === "open") {
+    if (pending.size > 0 && connection.state === "open") {
       // A lazy statement that still runs was awaited elsewhere.
       const promises = new Set<unknown>(value.flat(MAX_DEPTH - 1));
-      pending.filter((one) => promises.has(one)).forEach(reportIfUnhandled);
+      for (const one of pending) if (promises.has(one)) reportIfUnhandled(one);
     }
   }
   return value;
@@ -71,16 +71,16 @@ function startAll(
 async function allSucceed(
   started: readonly Promise<unknown>[],
   waitFor: (ended: Promise<unknown>) => Promise<unknown>,
-): Promise<readonly Promise<unknown>[]> {
-  if (started.length === 0) return started;
+): Promise<ReadonlySet<Promise<unknown>>> {
   const errors: unknown[] = [], pending = new Set(started);
+  if (pending.size === 0) return pending;
   await waitFor(
     Promise.all(
       started.map((one) => one.then(() => pending.delete(one), (error) => errors.push(error))),
     ),
   );
   if (errors.length > 0) throw errors[0];
-  return [...pending];
+  return pending;
 }
 
 /**

@@ -107,7 +107,7 @@ export function holdfastMiddleware(
     const { bookmarks } = session[internal.parts];
     if (bookmarks && carrier !== "none") bookmarks.isCarried = true;
     c.set("db", session);
-    await (scope ? db[internal.runIn](session, next) : next());
+    await (scope ? db[internal.scoped]().run(session, next) : next());
     const run = scope && db[internal.scoped]().keeping(session);
     if (run && c.finalized) respond(c, withBodyIn(run, c.res));
     if (carrier === "none") return;

@@ -6,7 +6,7 @@
  */
 
 import { UsageError } from "../../../src/errors.ts";
-import { Holdfast } from "../../../src/holdfast.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
 import { type CoordinatorClass, coordinatorClass, type ObjectBase } from "./object-class.ts";
 import { type PoolClass, poolClass } from "./pool-class.ts";
@@ -69,7 +69,7 @@ export function watchdog(db: Holdfast): () => Promise<void> {
 }
 
 function optionsOf(db: Holdfast, call: string): HoldfastOptions {
-  const options = Holdfast[internal.optionsOf](db);
+  const options = (db as Partial<Holdfast> | undefined)?.[internal.options];
   if (options !== undefined) return options;
   throw new UsageError(
     `${call} needs the client that connect() or createHoldfast() returned, not a session or an ORM`,

@@ -7,12 +7,13 @@
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { QueryOptions } from "../../../src/options/call.ts";
 import type { Session } from "../../../src/session.ts";
-import { MAX_TIMEOUT_MS, sessionOf } from "../../shared/query-builders/session.ts";
+import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../shared/query-builders/session.ts";
 import {
   AbortListeners,
   NativeSession,
   type RequestScope,
 } from "../../../src/entries/native-session.ts";
+import type { LostTenant } from "./config/lost-tenant.ts";
 import { isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
 import { setTimeout } from "node:timers/promises";
@@ -43,6 +44,7 @@ export interface GroupOptions extends HoldfastPgOptions {
   readonly query_timeout?: number | undefined;
   readonly connectionTimeoutMillis?: number | undefined;
   readonly allowExitOnIdle?: boolean | undefined;
+  readonly lostTenant?: LostTenant;
 }
 
 /**
@@ -112,18 +114,18 @@ export class ClientGroup {
     this.#db = db;
     this.request = request;
     const given = this.#nativeOf(sessionOf(db));
-    const session = this.session = "session" in db ? given.unrelated() : given;
+    const session = this.session = isClient(db) ? given.unrelated() : given;
     const { client } = session;
     this.spansRequests = request === undefined && !client.runtime.persistentIO &&
-      ("session" in db || session.spansRequests);
-    if (!("session" in db)) this.#callers.set(db, session);
+      (isClient(db) || session.spansRequests);
+    if (!isClient(db)) this.#callers.set(db, session);
     this.options = options;
     this.facts = factsOf(client);
     const owner = client.runtime.persistentIO || this.spansRequests ? client : session.scope;
     this.usage = USAGE.get(owner) ?? new ConnectionUsage();
     USAGE.set(owner, this.usage);
     const catalog = new Catalog(session, this.facts.catalog);
-    this.catalog = "session" in db ? this.usage.catalog ??= catalog : catalog;
+    this.catalog = isClient(db) ? this.usage.catalog ??= catalog : catalog;
     this.allowExitOnIdle = options.allowExitOnIdle ?? client.settings.pool.allowExitOnIdle === true;
     this.timeoutMs = options.query_timeout || MAX_TIMEOUT_MS;
     // This flag lets clients connect before their first statement. It is false in a Workers request, which saves a

@@ -158,7 +158,7 @@ export class ClientSession implements HoldingClient {
    * ROLLBACK pass, because they touch no row, and Drizzle 0.45 never releases a client whose `begin` has failed.
    */
   #tenantRefusal({ control, classification, text }: Plan): Error | undefined {
-    const refusal = this.#caller.tenantRefusal();
+    const refusal = this.#caller.tenantRefusal() ?? this.#group.options.lostTenant?.();
     if (!this.own.state.isInTransaction) this.#beganWithTenant = refusal === undefined;
     else if (this.#beganWithTenant && !this.#reserved.wasReleased) return undefined;
     if (refusal === undefined) return undefined;

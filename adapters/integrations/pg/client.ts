@@ -9,6 +9,7 @@ import type pg from "pg";
 import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
+import { isClient } from "../../shared/query-builders/session.ts";
 import { captureContext, runInCallerContext } from "./waiting/caller.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection, type Membership, type PgQuery } from "./connection.ts";
@@ -177,7 +178,7 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
   return class extends (base as unknown as new () => PgInternals) {
     get holdfast(): Holdfast | undefined {
       const db = connectionOf(this)?.membership.db;
-      return db && "session" in db ? db : undefined;
+      return db && isClient(db) ? db : undefined;
     }
 
     /**

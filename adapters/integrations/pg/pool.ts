@@ -9,6 +9,7 @@ import pg, { type PoolClient } from "pg";
 import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
+import { isClient } from "../../shared/query-builders/session.ts";
 import { clientClass, connectionOf, joinShared } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import type { ClientConnection, Membership } from "./connection.ts";
@@ -90,7 +91,7 @@ export class Pool extends pg.Pool {
   get holdfast(): Holdfast {
     const { db } = this.#ensureStarted();
     this.#server?.expose();
-    if ("session" in db) return db;
+    if (isClient(db)) return db;
     throw new UsageError("This pool was given a session: use the holdfast client that created it");
   }
 

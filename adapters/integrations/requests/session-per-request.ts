@@ -229,7 +229,7 @@ async function handle(
   if (delivery !== undefined) handler = delivery.attach(handler);
   let result: unknown;
   try {
-    result = await db[internal.runIn](session, handler);
+    result = await db[internal.scoped]().run(session, handler);
   } catch (thrown) {
     const added = await delivery?.headerForThrown(thrown);
     throw added ? responseWith(thrown as Response, added) : thrown;
@@ -293,5 +293,5 @@ function emitIn(db: Holdfast, session: Session, target: unknown): void {
   const sessions = emitter[SESSIONS] ??= new Map<Holdfast, Session>();
   sessions.set(db, session);
   emitter.emit = (...args) =>
-    db[internal.runIn](sessions.get(db) ?? session, () => emit.apply(target, args));
+    db[internal.scoped]().run(sessions.get(db) ?? session, () => emit.apply(target, args));
 }

@@ -40,5 +40,9 @@ export function isTransactionOrReserved(given: unknown): boolean {
  */
 export function sessionOf(db: Holdfast | Session): Session {
   assertClientOrSession(db);
-  return internal.sessionOfTools in db ? db[internal.sessionOfTools] : db;
+  return isClient(db) ? db[internal.sessionOfTools] : db;
+}
+
+export function isClient(db: Holdfast | Session): db is Holdfast {
+  return internal.sessionOfTools in db;
 }

@@ -5,6 +5,7 @@
  */
 
 import type { AsyncLocal } from "../../../src/ports/runtime.ts";
+import { SharedStorage } from "./shared-storage.ts";
 
 /** The part of `AsyncLocalStorage` that holdfast uses. */
 export interface AsyncLocalClass {
@@ -37,10 +38,14 @@ export function asyncLocalClass(): AsyncLocalClass | undefined {
   return ofNode() ?? (globalThis as AsyncLocalGlobals).AsyncLocalStorage;
 }
 
+let ofProcess: SharedStorage | undefined;
+
 /** Creates a storage for Node, Deno or Bun. Falls back to {@link isolateLocal} in other runtimes. */
 export function asyncLocal<T>(): AsyncLocal<T> | undefined {
   const Storage = ofNode();
-  return Storage === undefined ? isolateLocal() : new Storage<T>();
+  if (Storage === undefined || typeof FinalizationRegistry !== "function") return isolateLocal();
+  ofProcess ??= new SharedStorage(() => new Storage());
+  return ofProcess.create();
 }
 
 /**

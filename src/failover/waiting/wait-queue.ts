@@ -127,7 +127,7 @@ export function joinQueue(
     waitQueue.bytes += call.bytes;
   }
   (needsPrimary ? waitQueue.forPrimary : waitQueue.others).add(call);
-  client.requestWatchdog?.add(call, operation.now);
+  client.requestWatchdog?.add(call, operation.now, operation.scope);
   if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && !waitQueue.atBegin) {
     waitQueue.atBegin = { ...counts };
     client.bus.emit({ type: "buffer", phase: "begun", windowMs: limits.windowMs });

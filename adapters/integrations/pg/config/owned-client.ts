@@ -17,6 +17,7 @@ import { MAX_TIMEOUT_MS } from "../../../shared/query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
 import {
   destinationKey,
+  detached,
   type PoolConfig,
   resolve,
   resolveReplica,
@@ -24,6 +25,7 @@ import {
   sharingKey,
 } from "./resolve.ts";
 import { NewClients, ServerLogin } from "./logins.ts";
+import { guardTenant, type LostTenant } from "./lost-tenant.ts";
 import * as internal from "../../../../src/internal.ts";
 
 /** The holdfast client or session through which a pool or a `pg` client sends its queries. */
@@ -40,6 +42,7 @@ export interface Source {
 }
 
 type Owned = Required<Omit<Source, "options">>;
+type Shared = Owned & { users: number; readonly lostTenant: LostTenant };
 
 /** The connect timeout where `pg` has none and there is no other server to try (our choice). */
 const CONNECT_MS = 30_000;
@@ -60,23 +63,19 @@ const DRIVER: Driver = {
   connectorOf: (connector) => connector as Connector,
 };
 
-const shared = new Map<string, Owned & { users: number }>();
+const shared = new Map<string, Shared>();
 /** The writes to each database, so that a read on a replica sees the writes of other pools and of ended clients. */
 const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
   const key = sharingKey(server);
-  const entry = entryOf(
-    shared,
-    key,
-    () => ({ ...create(() => server, (): number => entry.users), users: 0 }),
-  );
+  const entry = entryOf(shared, key, () => createShared(detached(server), key));
   entry.users++;
   return {
     db: entry.db,
     reach: entry.reach,
-    options: optionsOf(server),
+    options: { ...optionsOf(server), lostTenant: entry.lostTenant },
     async close() {
       if (--entry.users > 0) return;
       // In Workers only the request's connections close, and the next request need not read the catalog again.
@@ -84,6 +83,12 @@ export function sharedSource(server: Server): Source {
       await entry.close();
     },
   };
+}
+
+function createShared(server: Server, key: string): Shared {
+  const owned = create(() => server, () => entry.users);
+  const entry: Shared = { ...owned, users: 0, lostTenant: guardTenant(owned.db, key) };
+  return entry;
 }
 
 function create(current: () => Server, countClients?: () => number): Owned {

@@ -26,7 +26,7 @@ export interface Resolved {
   readonly database: string | undefined;
   readonly password: unknown;
   readonly ssl: boolean | ConnectionOptions;
-  readonly sslNegotiation?: string;
+  readonly sslNegotiation?: string | undefined;
   readonly replication?: unknown;
   readonly connectionParameters: { query_timeout?: number | string | false };
   getStartupConf(): Record<string, string>;
@@ -61,6 +61,19 @@ export function resolve(given: ClientConfig): Server {
   const config = copyConfig(given);
   const client = new PgClient({ ...config, connection: {} } as ClientConfig);
   return { config, resolved: client as unknown as Resolved };
+}
+
+/**
+ * Copies what the application's client has resolved, so that a holdfast client that outlives it does not keep it in memory.
+ * A password function needs that client: `pg` calls it as a method.
+ */
+export function detached(server: Server): Server {
+  const { host, port, user, database, password, ssl, connectionParameters } = server.resolved;
+  if (typeof password === "function") return server;
+  const { sslNegotiation } = server.resolved, startup = server.resolved.getStartupConf();
+  const login = { user, database, password, ssl, sslNegotiation, connectionParameters };
+  const resolved = { host, port, ...login, getStartupConf: () => startup };
+  return { config: server.config, resolved };
 }
 
 /** Resolves the replica at `index` of `holdfast.replicas`. */

@@ -133,6 +133,23 @@ describe.skipIf(whyNoCluster())("holdfast/pg with a configuration", () => {
     await pool.end();
   });
 
+  test("a tenant of a closed client.holdfast is refused in later clients, unless it is left or given again", async () => {
+    const TENANT = "select current_setting('app.tenant', true)";
+    const settings = { "app.tenant": "a" };
+    const first = await new pg.Client(config()).connect() as pg.Client;
+    const closed = first.holdfast!;
+    await first.end();
+    const later = await new pg.Client(config()).connect() as pg.Client;
+    onTestFinished(() => later.end());
+    const read = () => valueOf(later, TENANT);
+    await expect(closed.withSession(read, { settings })).rejects.toMatchObject({ code: "CLOSED" });
+    expect(await closed.withSession(read)).toBeNull();
+    await closed.withSession(async () => {
+      expect(await closed.withSession(read, { withoutTenant: true })).toBeNull();
+      expect(await later.holdfast?.withSession(read, { settings })).toBe("a");
+    }, { settings });
+  });
+
   test("pools and clients report the primary's address", async () => {
     const address = {
       host: "127.0.0.1",

@@ -219,7 +219,7 @@ describe.skipIf(whyNoCluster())(`lazySql beside postgres.js ${whyNoCluster() ?? 
       sql: bare as never,
       begin: (work) =>
         bare.begin((sql) => {
-          const returned = work(sql as never, sql.savepoint as never);
+          const returned = work(sql as never, sql.savepoint.bind(sql) as never);
           // postgres.js 3.4.9 can hang if it finds an `undefined` while another statement is under way.
           return Array.isArray(returned) && hasUndefined(returned) ? inTurn(returned) : returned;
         }),

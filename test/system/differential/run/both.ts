@@ -146,7 +146,7 @@ function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Progra
     resets: false,
     // Inside the session that the pool has otherwise, so that each reads what the other wrote.
     as: (tenant, work) =>
-      db[internal.runIn](db[internal.sessionOfTools], () => db.withSession(work, tenant)),
+      db[internal.scoped]().run(db[internal.sessionOfTools], () => db.withSession(work, tenant)),
     onClose: () => db.close(),
   });
 }

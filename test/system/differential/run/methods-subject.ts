@@ -56,7 +56,7 @@ export function methodsSubject(holdfast: Holdfast, program: Program, inSession: 
     async as(tenant, work) {
       const inside = () => holdfast.withSession(work, tenant);
       db = holdfast;
-      await (outer === undefined ? inside() : holdfast[internal.runIn](outer, inside));
+      await (outer === undefined ? inside() : holdfast[internal.scoped]().run(outer, inside));
       db = outer ?? holdfast;
     },
     async close() {

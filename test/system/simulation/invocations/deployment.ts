@@ -52,8 +52,7 @@ export class Deployment {
     for (let more = 1; more < plan.replicas; more++) this.#addServer("replica");
     this.#unreachable = scripted({ clock: world.clock, latencyMs: LATENCY_MS });
     this.#unreachable.condition = "silent";
-    const options = (): HoldfastOptions =>
-      Holdfast[internal.optionsOf](this.client()) as HoldfastOptions;
+    const options = (): HoldfastOptions => this.client()[internal.options];
     this.#store = startStore(world, plan.store, options);
   }
 

@@ -39,7 +39,7 @@ export class Clients {
     this.#store = startStore(
       world,
       store,
-      () => Holdfast[internal.optionsOf](this.#create("coordinator")) as HoldfastOptions,
+      () => this.#create("coordinator")[internal.options],
       staleKvNamespace(world),
     );
     this.warm = this.#create("warm");

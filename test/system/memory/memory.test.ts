@@ -1,0 +1,59 @@
+/** What an application has ended is garbage-collected, while the client that served it stays open. */
+
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { ROOT } from "../../../scripts/step.ts";
+import { ground } from "../../adapters/integrations/pg/ground.ts";
+import { NODE as OLDEST_NODE } from "../../package/docs/programs.ts";
+import { whyNoCluster } from "../../support/cluster/mod.ts";
+import { freePort } from "../../support/cluster/place.ts";
+import { bundle } from "../workerd/bundle.ts";
+import { startWorkerd } from "../workerd/workerd.ts";
+import { CONTROL } from "./watcher.ts";
+
+describe.skipIf(whyNoCluster())("what has ended is collected", () => {
+  const on = ground("create table numbers (n int)");
+  const urls = async () => ({
+    primary: on.cluster.primary.url(),
+    replica: on.cluster.replicas[0]!.url(),
+    refusing: `postgres://app@127.0.0.1:${await freePort()}/app`,
+  });
+
+  test.each([
+    ["Node 20", OLDEST_NODE, ["--expose-gc"]],
+    ["Node 24", process.execPath, ["--expose-gc"]],
+    ["Bun", "bun", ["run"]],
+  ])("in %s", async (_, command, args) => {
+    // Node 20 runs no TypeScript. The folder is where the packages can be found.
+    const folder = mkdtempSync(join(ROOT, "node_modules/.memory-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const script = join(folder, "process.mjs"), entry = new URL("process.ts", import.meta.url);
+    const forNode = { platform: "node", packages: "external" } as const;
+    writeFileSync(script, await bundle(entry, {}, { ...forNode, conditions: [], plugins: [] }));
+    const run = promisify(execFile)(command, [...args, script, JSON.stringify(await urls())]);
+    const { reachable, storages } = JSON.parse((await run).stdout);
+    expect(reachable).toEqual([CONTROL]);
+    expect(storages).toBeLessThanOrEqual(1);
+  });
+
+  test("in workerd, also the work of a request that ends before it", async () => {
+    await using place = await startWorkerd({
+      entry: new URL("memory-worker.ts", import.meta.url),
+      objects: ["Room"],
+      bindings: { URLS: await urls() },
+      exposeGc: true,
+    });
+    const ask = async (path: string) => await (await place.fetch(encodeURI(path))).json();
+    const { cases, abandoned } = await ask("/names");
+    for (const name of abandoned) expect(await ask(`/abandon/${name}`), name).toBe("done");
+    for (const name of cases) {
+      expect(await ask(`/request/${name}`), name).toBe("done");
+      expect(await ask(`/object/${name}`), name).toBe("done");
+    }
+    await expect.poll(() => ask("/collect"), { timeout: 90_000, interval: 1_000 })
+      .toEqual({ reachable: [CONTROL], running: 0, inFlight: 0 });
+  }, 240_000);
+});
