@@ -93,7 +93,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: "drizzle-1",
           include: [
-            "test/adapters/integrations/drizzle/{drizzle,migration-files,planetscale,values}.test.ts",
+            "test/adapters/integrations/drizzle/{drizzle,migration-files,planetscale,scripted,values}.test.ts",
             OF_DRIZZLE_1,
           ],
         },

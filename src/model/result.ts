@@ -28,6 +28,8 @@ export interface Field {
   readonly origin?: ColumnOrigin;
   /** @internal For a column of dates: rewrites a raw text in the `DateStyle` ISO. */
   readonly isoText?: (text: string) => string;
+  /** @internal For a raw column of `holdfast/scripted`: the value for which a text stands. */
+  readonly scriptedValue?: (text: string) => unknown;
   /** @internal For MySQL's bigints, decimals and times, in rows as arrays: a row's text before the connector's `cast`. */
   readonly uncast?: (row: number) => string | null;
 }

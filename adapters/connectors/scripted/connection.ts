@@ -11,7 +11,8 @@ import type { Answer, Row } from "../../../src/model/result.ts";
 import type { Connection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
 import { type Condition, connectFailure } from "./condition.ts";
-import { type Reply, withRawRows } from "./reply.ts";
+import { withRawRows } from "./raw-rows.ts";
+import type { Reply } from "./reply.ts";
 
 /** The members of a scripted endpoint that its connections use. */
 export interface ScriptedEndpoint {

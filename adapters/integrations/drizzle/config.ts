@@ -8,6 +8,7 @@ import { DefaultLogger, type DrizzleConfig } from "drizzle-orm";
 import type { Holdfast, Session } from "../../../mod.ts";
 import { assertClientOrSession } from "../../shared/query-builders/session.ts";
 import type { Schema } from "./release.ts";
+import { isScripted, scriptedCodecs, ScriptedColumns, type TablesV0 } from "./scripted-values.ts";
 
 /** The arguments of `drizzle()` and `drizzleMySql()`: either `(client, config)` or `({ client, ...config })`. */
 export type DrizzleArguments<F extends Schema, More = unknown> =
@@ -44,12 +45,14 @@ export interface DrizzleInternals {
   /** The tables and their relations. */
   readonly schema: unknown;
   readonly options: DrizzleAdapterConfig;
+  /** Set for Drizzle 0.x on `holdfast/scripted`. */
+  readonly scripted: ScriptedColumns | undefined;
 }
 
 /** The `drizzle()` function of `pg-proxy` or `mysql-proxy`, typed to expose internal fields of its result. */
 type ProxyDriver = (client: undefined, config: DrizzleAdapterConfig) => {
   readonly dialect: unknown;
-  readonly _: { readonly relations?: unknown; readonly schema?: unknown };
+  readonly _: { readonly relations?: unknown; readonly schema?: TablesV0 };
 };
 
 /**
@@ -60,14 +63,16 @@ export function createInternals(
   client: Holdfast | Session,
   driver: unknown,
   config: DrizzleAdapterConfig,
-  codecs: () => unknown,
+  defaultCodecs: () => unknown,
 ): DrizzleInternals {
   const { cache, paramsInErrors } = config;
+  const codecs = config.codecs ?? defaultCodecs();
+  const hasScript = isScripted(client);
   // The cache is withheld because the proxy driver would mutate the cache object.
   const { dialect, _: tables } = (driver as ProxyDriver)(undefined, {
     ...config,
     cache: undefined,
-    codecs: config.codecs ?? codecs(),
+    codecs: hasScript && codecs ? scriptedCodecs(codecs) : codecs,
   });
   const logger = config.logger === true ? new DefaultLogger() : config.logger || undefined;
   return {
@@ -75,6 +80,7 @@ export function createInternals(
     dialect,
     schema: tables.relations ?? (tables.schema === undefined ? undefined : tables),
     options: { logger, cache, paramsInErrors },
+    scripted: hasScript && !codecs ? new ScriptedColumns(tables.schema) : undefined,
   };
 }
 

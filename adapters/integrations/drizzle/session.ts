@@ -165,16 +165,15 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
      * not pass to the proxy callback, so each query needs a callback that captures them.
      */
     #prepare(send: SendStatement, prepareArgs: readonly unknown[]): DrizzlePreparedQuery {
-      const { dialect, schema, options } = this.#internals;
-      const client = async (text: string, params: unknown[], method: ProxyMethod) => ({
-        rows: binding.convertResult(
-          await send(text, binding.parameters(params)),
-          method,
-          prepareArgs,
-          this.#internals.client,
-        ),
-      });
-      return new Remote(client, dialect, schema, options).prepareQuery(...prepareArgs);
+      const { dialect, schema, options, scripted } = this.#internals;
+      const client = async (text: string, params: unknown[], method: ProxyMethod) => {
+        const result = await send(text, binding.parameters(params));
+        const rows = binding.convertResult(result, method, prepareArgs, this.#internals.client);
+        const mayBeRelated = scripted !== undefined && method === "all";
+        return { rows: mayBeRelated ? scripted.withRelatedRows(rows, result.fields, text) : rows };
+      };
+      const args = scripted?.prepareArgs(prepareArgs) ?? prepareArgs;
+      return new Remote(client, dialect, schema, options).prepareQuery(...args);
     }
 
     /** Returns a query's rows. The migrator of Drizzle 0.x calls this method to read the applied migrations. */

@@ -34,7 +34,8 @@ export function columnParsers(
   fields: readonly Field[],
   types?: PgTypes,
 ): readonly PgColumnParser[] {
-  return fields.map(({ type, isoText }) => {
+  return fields.map(({ type, isoText, scriptedValue }) => {
+    if (scriptedValue !== undefined) return scriptedValue;
     const parse = types === undefined ? PARSERS[type] : types.getTypeParser(type, "text");
     if (parse === String) return isoText;
     // The date parsers accept only `DateStyle` ISO, so dates are converted to that style first.
