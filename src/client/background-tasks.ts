@@ -15,13 +15,17 @@ import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { watchFaults } from "./fault-warnings.ts";
+import { watchOptions } from "./option-warnings.ts";
 
 /** Starts the tasks. Does nothing the second time. */
 export function startBackgroundTasks(client: ClientState): void {
   if (client.hasBackgroundTasks || client.closed) return;
   client.hasBackgroundTasks = true;
   client.usage = beginUsage(client);
-  if (client.settings.warnings !== false) watchFaults(client);
+  if (client.settings.warnings !== false) {
+    watchFaults(client);
+    watchOptions(client);
+  }
   watchRecovery(client);
   watchPrimary(client);
   for (const capability of client.capabilities) capability.start?.(client);

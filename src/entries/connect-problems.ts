@@ -7,6 +7,7 @@
 import { OptionError, type OptionProblem } from "../errors.ts";
 import { RULES } from "../options/generated/rules.ts";
 import { type Rules, UNKNOWN_OPTION } from "../ports/inspector.ts";
+import type { ValueReader } from "./connect-values.ts";
 
 /** The options of an entry. */
 export interface OptionNames {
@@ -16,8 +17,15 @@ export interface OptionNames {
   readonly misplaced?: Readonly<Record<string, string>>;
   /** The options beside the client's that the entry reads itself. */
   readonly ownOptions?: readonly string[];
+  /** The connector's options that shape values, which belong among the client's. */
+  readonly values?: ValueReader;
   /** An option's path for a caller who did not call `connect`. `index` is that of its target, if it is in one. */
   readonly writtenPath?: (option: string, index: number | undefined) => string;
+}
+
+/** The options of the second argument that are not the client's. */
+export function ownOptionsOf({ ownOptions = [], values }: OptionNames): readonly string[] {
+  return [...ownOptions, ...values?.names ?? []];
 }
 
 /** Options of other drivers, each with its form among the client's options. */
@@ -71,13 +79,14 @@ function hasMember(target: unknown, index: number, name: string): boolean {
 
 /** Says where an unknown option belongs, if it or a similar name is known in either argument. */
 function withPlace(
-  { connectorOptions, misplaced, ownOptions = [] }: OptionNames,
+  names: OptionNames,
   problem: OptionProblem,
   option: string,
   isInTarget: boolean,
 ): OptionProblem {
   if (problem.value !== UNKNOWN_OPTION || option.includes(".")) return problem;
-  const ofClient = [...ownOptions, "deferUrlCheck", ...Object.keys(RULES[""])]
+  const { connectorOptions, misplaced } = names;
+  const ofClient = [...ownOptionsOf(names), "deferUrlCheck", ...Object.keys(RULES[""])]
     .filter((name) => name !== "endpoints");
   const forms: Record<string, string> = { replicas: "connect([primary, replica])" };
   for (const name of Object.keys(connectorOptions)) {

@@ -14,9 +14,12 @@ import { show } from "../ports/inspector.ts";
 import { selectsReplica } from "../topology/presumed-primary.ts";
 import { resolveOptions } from "../options/resolve.ts";
 import { ALL } from "./all-capabilities.ts";
-import { connectError, type OptionNames, targetPath } from "./connect-problems.ts";
+import { connectError, type OptionNames, ownOptionsOf, targetPath } from "./connect-problems.ts";
+import { readValues, type Values } from "./connect-values.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 import * as internal from "../internal.ts";
+
+export { withValues } from "./connect-values.ts";
 
 /** The second argument of `connect`: the client's options (docs/options.md). */
 export type ClientOptions = Omit<HoldfastOptions, "endpoints"> & {
@@ -34,8 +37,16 @@ export interface Driver extends OptionNames {
   readonly dialect: Connector["dialect"];
   /** What an error asks for if a target is missing. */
   readonly ifUnset?: string;
-  /** Makes a target's connector. `first` is that of the first target of a list, for the other targets. */
-  connectorOf(target: NonNullable<unknown>, path: string, first?: Connector): Connector;
+  /**
+   * Makes a target's connector, with the value options. `first` is that of the first target of a list, for the other
+   * targets.
+   */
+  connectorOf(
+    target: NonNullable<unknown>,
+    path: string,
+    values: Values,
+    first?: Connector,
+  ): Connector;
 }
 
 /** Creates the client for one target or a list of them. */
@@ -47,9 +58,11 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
     );
   }
   const { deferUrlCheck, ...others } = options;
-  for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(others, name);
-  const found: OptionProblem[] = [];
-  const all = { ...others, endpoints: endpointsOf(driver, target, found) };
+  for (const name of ownOptionsOf(driver)) Reflect.deleteProperty(others, name);
+  const hasConnector = [target].flat().some((one) => one && isConnector(one));
+  const { values, problems: ofValues } = readValues(driver.values, options, hasConnector);
+  const found = [...ofValues];
+  const all = { ...others, endpoints: endpointsOf(driver, target, values, found) };
   try {
     if (found.length === 0) {
       const db = createHoldfast(all);
@@ -62,7 +75,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   }
   const problems = found.map((one) => withAdvice(one, target, deferUrlCheck === true));
   const toError = (): OptionError => connectError(driver, target, problems);
-  if (deferUrlCheck !== true) throw toError();
+  if (deferUrlCheck !== true || ofValues.length > 0) throw toError();
   // The client starts closed. If another option is invalid, this throws again.
   const unused = unusedConnector(driver);
   const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
@@ -94,13 +107,14 @@ function unusedConnector({ dialect }: Driver): Connector {
 function endpointsOf(
   driver: Driver,
   target: unknown,
+  values: Values,
   problems: OptionProblem[],
 ): EndpointOptions[] {
   let first: Connector | undefined;
   const connectorOf = (one: unknown, index: number): Connector => {
     const path = targetPath(target, index);
     try {
-      const connector = driver.connectorOf(checkTarget(driver, one, path), path, first);
+      const connector = driver.connectorOf(checkTarget(driver, one, path), path, values, first);
       first ??= connector;
       return connector;
     } catch (error) {

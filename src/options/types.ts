@@ -331,7 +331,7 @@ export interface HoldfastOptions {
   readonly alerts?: AlertOptions | false;
   /**
    * Converts the keys of `sql.insert` and `sql.update` to column names. `"snake"` writes `displayName` as `display_name`,
-   * the reverse of the driver's `transform: "camel"`. A function returns the column of a key.
+   * the reverse of `transform: "camel"`. A function returns the column of a key.
    * @default none: a key is the column's name
    */
   readonly columnCase?: "snake" | ((key: string) => string);
@@ -354,7 +354,8 @@ export interface HoldfastOptions {
   /** Receives every event. */
   readonly observer?: Observer;
   /**
-   * Whether `console.warn` gets one line when a server or the store fails, and one when it is back.
+   * Whether `console.warn` gets one line when a server or the store fails, and one when it is back. `false` also
+   * turns off the client's warnings of mistakes, such as servers that differ in `transform`.
    * @default {true, unless `observer` or a listener receives every event}
    */
   readonly warnings?: boolean;

@@ -19,6 +19,8 @@ import type { RoleReport } from "../model/role-report.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { BoundText, TransactionTerms } from "../model/transaction.ts";
 import type { RowReceiver, Transfer } from "../model/transfer.ts";
+import type { ServerAddress } from "./server-address.ts";
+import type { IgnoredOption, ValueOptionsByName } from "./value-options.ts";
 
 /** The commands that a failover sends to one server. Each may be sent twice. Every rejection is a `Failure`. */
 export interface Replication {
@@ -452,6 +454,10 @@ export interface Connector {
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
   readonly types?: object | undefined;
+  /** @internal Its options that shape values. Absent: they are unknown. */
+  readonly valueOptions?: (() => ValueOptionsByName) | undefined;
+  /** @internal The options that it was given, and that have no effect. */
+  readonly ignoredOptions?: readonly IgnoredOption[] | undefined;
   /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */
@@ -481,20 +487,4 @@ export interface Connector {
   renew?(): Connector;
   /** Rejects with a `Failure` in phase `connecting`. */
   connect(options: ConnectOptions): Promise<Connection>;
-}
-
-/** @internal Where a connector leads, the same in every process. It never holds a password. */
-export interface ServerAddress {
-  /** Each as `host:port`, or the origin of an HTTP API. */
-  readonly hosts: readonly string[];
-  /** The proxies through which the hosts are reached. Errors name their host and port. */
-  readonly urls?: readonly string[];
-  readonly database?: string | undefined;
-  /** Counts only as far as it selects the server or the database. So does the startup parameter `options`. */
-  readonly user?: string | undefined;
-  readonly options?: string | undefined;
-  /** All startup parameters. They tell the clients of one process apart. A function, so that no log shows them. */
-  readonly startup?: () => object;
-  /** The kind of server that is chosen at these hosts. */
-  readonly target?: string | undefined;
 }

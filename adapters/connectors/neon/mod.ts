@@ -23,6 +23,7 @@ import {
   connectWith,
   type Driver,
   isConnector,
+  withValues,
 } from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
@@ -42,6 +43,12 @@ export type { ClientOptions };
 export type ConnectTarget = string | URL | NeonOptions | Connector;
 
 /**
+ * The options in the second argument of {@link connect} that shape the values of results and parameters. They apply to
+ * every target. They are refused beside a connector, and if a target has another value.
+ */
+export type ValueOptions = Pick<NeonOptions, "types" | "timestamp">;
+
+/**
  * Creates a client. It sends nothing before its first use, so `connect` can be called at the top level of a module.
  *
  * A single target becomes the endpoint `db`; a list becomes `db1`, `db2` and so on, with the primary first.
@@ -51,7 +58,7 @@ export type ConnectTarget = string | URL | NeonOptions | Connector;
  */
 export function connect(
   target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
-  options: ClientOptions = {},
+  options: ClientOptions & ValueOptions = {},
 ): Holdfast {
   return connectWith(DRIVER, target, options);
 }
@@ -59,8 +66,15 @@ export function connect(
 const DRIVER: Driver = {
   dialect: "postgres",
   connectorOptions: OPTION_TYPES,
-  connectorOf: (one) =>
-    isConnector(one) ? one : neon(one instanceof URL ? one.href : one as NeonOptions),
+  values: {
+    names: ["types", "timestamp"] satisfies (keyof ValueOptions)[],
+    problemsOf: (values) => readOptions(values as never).problems,
+  },
+  connectorOf(one, path, values) {
+    if (isConnector(one)) return one;
+    const given = typeof one === "string" || one instanceof URL ? { url: String(one) } : one;
+    return neon(withValues(given, values, path) as NeonOptions);
+  },
 };
 
 /** A connector to one Neon endpoint. */
@@ -105,6 +119,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     places: true,
     appliesSettings: true,
     types: target.types,
+    valueOptions: target.valueOptions,
     batches: true,
     hasPortals: true,
     listens: target.hasSessions,

@@ -6,6 +6,8 @@
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
+import { customTypes } from "../../shared/postgres/config/value-options.ts";
+import { valueOption, type ValueOptionsByName } from "../../../src/ports/value-options.ts";
 import { isLoopback } from "../../shared/web/loopback.ts";
 import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
@@ -35,7 +37,10 @@ export interface WebSocketLike {
 /** A function that sends an HTTP request: the global `fetch`, or a replacement. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** How to reach one Neon endpoint. These options override the URL. */
+/**
+ * How to reach one Neon endpoint. These options override the URL. Give `types` and `timestamp` to all endpoints at
+ * once, in the second argument of `connect`.
+ */
 export interface NeonOptions {
   /**
    * The connection string from Neon's console: `postgres://user:password@ep-name.region.aws.neon.tech/database`. The
@@ -113,6 +118,7 @@ export interface NeonTarget {
   readonly webSocket: WebSocketClass | undefined;
   readonly timestamp: NeonOptions["timestamp"];
   readonly types: PgTypes | undefined;
+  readonly valueOptions: () => ValueOptionsByName;
 }
 
 export const OPTION_TYPES: Rules<NeonOptions> = {
@@ -173,6 +179,7 @@ function targetOf(
     webSocket: options.webSocket,
     timestamp: options.timestamp,
     types: options.timestamp === "utc" ? typesInUtc(options.types) : options.types,
+    valueOptions: () => valueOptionsOf(options),
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);
@@ -180,6 +187,18 @@ function targetOf(
     ...base,
     sqlUrl: options.sqlUrl ?? defaultSqlUrl(host, options),
     webSocketUrl: webSocketUrlOf(host, port, options),
+  };
+}
+
+function valueOptionsOf({ types, timestamp }: Partial<NeonOptions>): ValueOptionsByName {
+  const unset = valueOption(undefined);
+  return {
+    // The method of a class is no member of its instance.
+    types: types
+      ? customTypes("pg", { ...types, read: Reflect.get(types, "getTypeParser") })
+      : unset,
+    timestamp: timestamp ? valueOption(timestamp) : { ...unset, effect: "local" },
+    transform: unset,
   };
 }
 

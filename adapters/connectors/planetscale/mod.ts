@@ -16,6 +16,7 @@ import {
   connectWith,
   type Driver,
   isConnector,
+  withValues,
 } from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
@@ -33,6 +34,9 @@ import {
 } from "./options.ts";
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
+import { castValue } from "./values.ts";
+import { Inspector, kindOf } from "../../../src/ports/inspector.ts";
+import { valueOption } from "../../../src/ports/value-options.ts";
 import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 
@@ -45,6 +49,15 @@ export type { ClientOptions };
 export type ConnectTarget = Parameters<typeof planetscale>[0] | URL | Connector;
 
 /**
+ * The options in the second argument of {@link connect} that shape the values of results and parameters. They apply to
+ * every target. They are refused beside a connector, and if a target has another value.
+ */
+export interface ValueOptions extends Pick<PlanetscaleOptions, "cast"> {
+  /** Replaces the placeholders of a statement with its parameters, as `format` of `@planetscale/database` 1 does. */
+  readonly format?: (text: string, params: unknown[]) => string;
+}
+
+/**
  * Creates a client. It sends nothing before its first use, so `connect` can be called at the top level of a module.
  *
  * A single target becomes the endpoint `db`; a list becomes `db1`, `db2` and so on, with the primary first.
@@ -55,7 +68,7 @@ export type ConnectTarget = Parameters<typeof planetscale>[0] | URL | Connector;
  */
 export function connect(
   targets: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
-  options: ClientOptions = {},
+  options: ClientOptions & ValueOptions = {},
 ): Holdfast {
   return connectWith(DRIVER, targets, options);
 }
@@ -63,9 +76,18 @@ export function connect(
 const DRIVER: Driver = {
   dialect: "mysql",
   connectorOptions: OPTION_TYPES,
-  connectorOf(one, _path, first) {
+  values: {
+    names: ["cast", "format"] satisfies (keyof ValueOptions)[],
+    problemsOf(values) {
+      const inspector = new Inspector(kindOf);
+      inspector.group<ValueOptions>("", values, { cast: "function", format: "function" });
+      return inspector.problems;
+    },
+  },
+  connectorOf(one, path, values, first) {
     if (isConnector(one)) return one;
-    const { target, problems } = readOptions(one instanceof URL ? one.href : one);
+    const { target: own, problems } = readOptions(one instanceof URL ? one.href : one);
+    const target = withValues(own, values, path);
     const isRepeated = first?.serverAddress?.database === target.username &&
       first.serverAddress.hosts[0] === target.base && first.serverAddress.target === undefined;
     return connectorTo(
@@ -113,6 +135,10 @@ function connectorTo(
     transport: "http",
     ...prerenderGate(),
     transactions: true,
+    valueOptions: () => ({
+      cast: valueOption(target.cast ?? castValue),
+      format: valueOption(target.format),
+    }),
     problems,
     // All branches of a region have one host, where the user's name selects the branch.
     serverAddress: {

@@ -32,7 +32,10 @@ export type PlanetscaleFetch = (
   text(): Promise<string>;
 }>;
 
-/** How to reach one PlanetScale branch, or one of its replicas. These options override the URL. */
+/**
+ * How to reach one PlanetScale branch, or one of its replicas. These options override the URL. Give `cast` to all
+ * targets at once, in the second argument of `connect`.
+ */
 export interface PlanetscaleOptions {
   /**
    * `mysql://user:password@host/database` from PlanetScale's console, or `https://user:password@host`. The database and

@@ -11,6 +11,7 @@ import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
 import { urlOfBinding, warnOfCache } from "../../shared/postgres/config/hyperdrive.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import { ignoredPartsOf, valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import {
   ConnectDeadline,
   withinDeadline,
@@ -43,6 +44,13 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     places: true,
     appliesSettings: true,
     types: target.options.types,
+    // The URL's query may have further settings.
+    valueOptions: () =>
+      valueOptionsOf(
+        target.options,
+        target.url?.includes("?") ? undefined : { ...target.options.connection },
+      ),
+    ignoredOptions: ignoredPartsOf(target.options.transform),
     maxParams: MAX_PARAMS,
     problems,
     serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),

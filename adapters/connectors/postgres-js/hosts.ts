@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ServerAddress } from "../../../src/ports/connector.ts";
+import type { ServerAddress } from "../../../src/ports/server-address.ts";
 import { addressOfBinding, isHyperdriveHost } from "../../shared/postgres/config/hyperdrive.ts";
 import type { SessionType } from "../../shared/postgres/config/url.ts";
 import { newInstance, type PostgresJsTarget } from "./instance.ts";

@@ -9,12 +9,13 @@ import {
   connectWith,
   type Driver,
   isConnector,
+  withValues,
 } from "../../../src/entries/connect.ts";
 import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Connector } from "../../../src/ports/connector.ts";
 import { type HyperdriveBinding, isBinding } from "../../shared/postgres/config/hyperdrive.ts";
-import { KINDS, type PostgresOptions } from "../../shared/postgres/config/options.ts";
+import { KINDS, type PostgresOptions, readOptions } from "../../shared/postgres/config/options.ts";
 import { postgres } from "./postgres.ts";
 
 /** Where a database is: a connection string, a Hyperdrive binding, the options of `postgres()`, or any connector. */
@@ -28,6 +29,15 @@ export type ConnectTarget = string | URL | HyperdriveBinding | PostgresOptions |
 export type ClientOptions =
   & CommonOptions
   & Pick<PostgresOptions, "cached" | "fresh">;
+
+/**
+ * The options in the second argument of {@link connect} that shape the values of results and parameters. They apply to
+ * every target. They are refused beside a connector, and if a target has another value.
+ */
+export type ValueOptions = Pick<
+  PostgresOptions,
+  "types" | "transform" | "timestamp" | "connection"
+>;
 
 /**
  * Creates a client. No connection is opened before the client's first use, so `connect` can be called at the top level
@@ -51,7 +61,7 @@ export type ClientOptions =
  */
 export function connect(
   target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
-  options: ClientOptions = {},
+  options: ClientOptions & ValueOptions = {},
 ): Holdfast {
   const driver: Driver = {
     dialect: "postgres",
@@ -62,8 +72,12 @@ export function connect(
     },
     ifUnset: IF_UNSET,
     ownOptions: CACHE_OPTIONS,
-    connectorOf: (one, path, first) =>
-      connectorOf(one, path, {
+    values: {
+      names: ["types", "transform", "timestamp", "connection"] satisfies (keyof ValueOptions)[],
+      problemsOf: (values) => readOptions(values).problems,
+    },
+    connectorOf: (one, path, values, first) =>
+      connectorOf(one, path, values, {
         cached: options.cached,
         fresh: first ? undefined : options.fresh,
       }),
@@ -77,6 +91,7 @@ const IF_UNSET = "a connection string or a Hyperdrive binding";
 function connectorOf(
   target: NonNullable<unknown>,
   path: string,
+  values: ValueOptions,
   cache: Record<"cached" | "fresh", unknown>,
 ): Connector {
   const cacheOption = CACHE_OPTIONS.find((name) => cache[name] !== undefined);
@@ -95,8 +110,13 @@ function connectorOf(
       allowed: IF_UNSET,
     }]);
   }
-  if (cacheOption === undefined) return postgres(target as PostgresOptions);
+  if (cacheOption === undefined && Object.keys(values).length === 0) {
+    return postgres(target as PostgresOptions);
+  }
   const more = cache as PostgresOptions; // `postgres()` validates the values
-  const isOptions = typeof target === "object" && !(target instanceof URL) && !isBinding(target);
-  return isOptions ? postgres({ ...more, ...target }) : postgres(target as HyperdriveBinding, more);
+  const isOptions = typeof target === "object" && !(target instanceof URL) && !isBinding(target) &&
+    !(target instanceof Promise);
+  return isOptions
+    ? postgres({ ...more, ...withValues(target, values, path) })
+    : postgres(target as HyperdriveBinding, { ...more, ...values });
 }

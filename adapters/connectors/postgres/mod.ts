@@ -10,7 +10,7 @@
  * @module
  */
 
-export { type ClientOptions, connect, type ConnectTarget } from "./connect.ts";
+export { type ClientOptions, connect, type ConnectTarget, type ValueOptions } from "./connect.ts";
 export { postgres, type PostgresConnector } from "./postgres.ts";
 export type { HyperdriveBinding } from "../../shared/postgres/config/hyperdrive.ts";
 export type {

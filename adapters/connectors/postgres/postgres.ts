@@ -5,7 +5,8 @@
  */
 
 import { connectByTwoBindings } from "./connector/two-bindings.ts";
-import type { Connector, ConnectorProblem, ServerAddress } from "../../../src/ports/connector.ts";
+import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
+import type { ServerAddress } from "../../../src/ports/server-address.ts";
 import {
   addressOfBinding,
   type HyperdriveBinding,
@@ -96,6 +97,8 @@ export function connectorTo(
     places: true,
     appliesSettings: true,
     types: target.types,
+    valueOptions: target.valueOptions,
+    ignoredOptions: target.ignoredOptions,
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,

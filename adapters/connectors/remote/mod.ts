@@ -8,6 +8,7 @@
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import { valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type RemoteTarget } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";
@@ -73,6 +74,8 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     ...prerenderGate(),
     transactions: false,
     batches: true,
+    valueOptions: () =>
+      target.dialect === "mysql" ? {} : valueOptionsOf({ timestamp: target.timestamp }),
     problems,
     serverAddress: { hosts: [target.base] },
     renew: () => connectorTo(target, problems),

@@ -92,6 +92,8 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     transactions: true,
     appliesSettings: connector?.appliesSettings === true,
     types: connector?.types,
+    valueOptions: connector?.valueOptions,
+    ignoredOptions: connector?.ignoredOptions,
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
     serverAddress: connector?.serverAddress,

@@ -9,7 +9,8 @@
  * @module
  */
 
-import type { ConnectorProblem, ServerAddress } from "../../../../src/ports/connector.ts";
+import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
+import type { ServerAddress } from "../../../../src/ports/server-address.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import { builtinModule } from "../../runtimes/async-local.ts";
 import { quietly } from "../../../../src/model/quietly.ts";

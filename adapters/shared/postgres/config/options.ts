@@ -8,7 +8,7 @@ import { readUrl, type SessionType, type UrlParts } from "./url.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { ConnectionOptions } from "node:tls";
-import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
+import type { Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
 import { timestampProblems } from "../types/timestamp-zone.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
@@ -26,6 +26,7 @@ import { formatHostPort, parseHostPort } from "./primary-conninfo.ts";
 import { type Address, addressesOf, isKnownToScaleToZero } from "./addresses.ts";
 import { defaultsFor } from "./environment.ts";
 import { isTlsMode, planTls, type Refuse, TLS_MODES, type TlsMode } from "./tls.ts";
+import { ignoredPartsOf, valueOptionsOf } from "./value-options.ts";
 import type { Rules } from "../../../../src/ports/inspector.ts";
 
 /**
@@ -61,7 +62,8 @@ export type PostgresNotice = ServerFields;
 
 /**
  * How to reach one PostgreSQL server. These options override the URL, and both override `PGHOST` and libpq's other
- * variables.
+ * variables. Give `types`, `transform`, `timestamp` and `connection` to all servers at once, in the second argument of
+ * `connect`.
  */
 export interface PostgresOptions {
   /**
@@ -188,6 +190,8 @@ export interface Target {
   readonly timestamp: PostgresOptions["timestamp"];
   readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
+  readonly valueOptions?: Connector["valueOptions"];
+  readonly ignoredOptions?: Connector["ignoredOptions"];
 }
 
 /** @internal An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
@@ -339,6 +343,7 @@ function targetOf(
   const isFollowed = !isHyperdrive && others.length === 0 && !address.host.startsWith("/");
   const hostPort = formatHostPort({ host: address.host, port: String(address.port) });
   const { hyperdrive: binding, cached = true, fresh } = options;
+  const startup = startupOf(options, url);
   return {
     address,
     others,
@@ -353,11 +358,13 @@ function targetOf(
     prepare: options.prepare ?? url.prepare ?? true,
     scalesToZero: options.scalesToZero ?? isKnownToScaleToZero(hosts.host ?? ""),
     followAt: options.followAt ?? (isFollowed ? hostPort : undefined),
-    startup: startupOf(options, url),
+    startup,
     types: options.types ?? {},
     timestamp: options.timestamp,
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
+    valueOptions: () => valueOptionsOf(options, startup),
+    ignoredOptions: ignoredPartsOf(options.transform),
   };
 }
 

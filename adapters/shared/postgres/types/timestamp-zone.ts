@@ -59,7 +59,8 @@ function warnOfShift(): void {
   hasWarned = true;
   warnOnce(
     `a Date does not come back the same from a timestamp column: it is stored in the time zone ${sentZone}, ` +
-      'and read in that of this process. Give the connector the option timestamp: "utc" or "local", or use timestamptz.',
+      'and read in that of this process. Set the option timestamp: "utc" or "local", as in ' +
+      'connect(url, { timestamp: "utc" }), or use timestamptz.',
   );
 }
 

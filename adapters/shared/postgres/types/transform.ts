@@ -4,6 +4,7 @@
  * @module
  */
 
+import { quietly } from "../../../../src/model/quietly.ts";
 import type { Row } from "../../../../src/model/result.ts";
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { setColumn } from "./set-column.ts";
@@ -27,7 +28,7 @@ export type TransformPart<F> = F | { readonly from?: F | undefined } | undefined
 // oxlint-disable typescript/no-explicit-any -- as in postgres.js, users declare the types
 /** The functions of a transform. */
 export interface TransformFunctions {
-  /** Maps the column names of results. postgres.js's `to` is ignored: holdfast changes no name in a statement. */
+  /** Maps the column names of results. postgres.js's `to` is ignored: the client's `columnCase` converts keys. */
   readonly column?:
     | TransformPart<(name: string) => string>
     | { readonly to?: ((name: string) => string) | undefined };
@@ -35,7 +36,7 @@ export interface TransformFunctions {
   readonly value?: TransformPart<(value: any, column: TransformColumn) => any>;
   /** Maps each row, unless rows are arrays. */
   readonly row?: TransformPart<(row: Record<string, any>) => any>;
-  /** Accepted for compatibility with postgres.js, but ignored: holdfast refuses an `undefined` parameter. */
+  /** Accepted for compatibility with postgres.js, but ignored, with a warning. Write `value ?? null` for NULL. */
   readonly undefined?: any;
 }
 // oxlint-enable typescript/no-explicit-any
@@ -89,6 +90,14 @@ export function readTransform(
   }
   // The cast is safe: the loop has checked that each value is a function or `undefined`.
   return found as unknown as Transform;
+}
+
+/** The case to which the functions convert, as those of `postgres.camel` do. One name is taken as a sample. */
+export function caseOf(transform: Transform | undefined): string | undefined {
+  const { column, value, row } = transform ?? {};
+  if (!column || !value || row) return undefined;
+  const converted = quietly(() => column("user_id"));
+  return [...CASES].find(([, convert]) => convert("user_id") === converted)?.[0];
 }
 
 function withKeys(value: unknown, rename: (name: string) => string): unknown {

@@ -7,7 +7,8 @@
 import { digest } from "../../../model/digest.ts";
 import { declaredId, type Endpoint } from "../../../model/endpoint.ts";
 import type { ServerName } from "../../../model/shared-state.ts";
-import type { Connector, ServerAddress } from "../../../ports/connector.ts";
+import type { Connector } from "../../../ports/connector.ts";
+import type { ServerAddress } from "../../../ports/server-address.ts";
 
 /** An endpoint, or one of its hosts, with the connector that has its address. */
 export interface AddressedEndpoint {

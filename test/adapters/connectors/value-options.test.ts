@@ -1,0 +1,281 @@
+/** The options that shape values: given once to `connect`, and the warnings about them. */
+
+import postgresPackage from "postgres";
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { connect as connectNeon, neon } from "../../../adapters/connectors/neon/mod.ts";
+import {
+  castValue,
+  connect as connectPlanetscale,
+  planetscale,
+} from "../../../adapters/connectors/planetscale/mod.ts";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
+import {
+  connect,
+  postgres,
+  type PostgresOptions,
+} from "../../../adapters/connectors/postgres/mod.ts";
+import { remote } from "../../../adapters/connectors/remote/mod.ts";
+import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { pooled } from "../../../adapters/integrations/cloudflare/pool/pooled.ts";
+import { type Connector, createHoldfast, type HoldfastOptions } from "../../../mod.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { problemsOf, refusedPaths } from "../../support/problems.ts";
+import { type Double, startDouble } from "./neon/double.ts";
+
+const URL = "postgres://app:secret@db.invalid/shop";
+const MYSQL = "mysql://app:secret@db.invalid/shop";
+const BIGINT = { to: 20, from: [20], parse: BigInt, serialize: String };
+
+const own = (options: PostgresOptions = {}) => postgres(URL, options);
+const atNeon = (options: object = {}) =>
+  neon({ url: URL, sqlUrl: "https://db.invalid/sql", ...options });
+
+function watchWarnings(): string[] {
+  const lines: string[] = [];
+  vi.spyOn(console, "warn").mockImplementation((line: string) => void lines.push(line));
+  return lines;
+}
+
+/** An endpoint with the connector's options, whose connections are scripted. */
+function endpointOf(connector: Connector, index: number) {
+  const fake = scripted({ dialect: connector.dialect, role: index === 0 ? "primary" : "replica" });
+  const { valueOptions, ignoredOptions } = connector;
+  return { id: `e${index}`, connector: Object.assign(fake, { valueOptions, ignoredOptions }) };
+}
+
+async function warningsOf(connectors: Connector[], options: Partial<HoldfastOptions> = {}) {
+  const lines = watchWarnings();
+  await using db = createHoldfast({ ...options, endpoints: connectors.map(endpointOf) });
+  await Promise.all([db.query("select 1"), db.query("select 2")]);
+  return lines;
+}
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe.skipIf(whyNoCluster())("connect() gives its value options to every server", () => {
+  let cluster: Cluster;
+  let double: Double;
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 1, auth: "scram-sha-256", password: "pw" });
+    double = await startDouble(cluster.primary.port);
+  });
+  afterAll(async () => {
+    await double?.close();
+    await cluster?.stop();
+  });
+
+  const TEXT = "select 1::int8 as big_one, timestamp '2026-03-01 12:00' as at, " +
+    "pg_is_in_recovery() as is_replica, current_setting('timezone') as zone";
+  const ROW = { bigOne: 1n, at: new Date("2026-03-01T12:00:00Z"), zone: "Asia/Tokyo" };
+  const VALUES = {
+    transform: "camel",
+    types: { bigint: BIGINT },
+    timestamp: "utc",
+    connection: { timezone: "Asia/Tokyo" },
+  } as const;
+  const urls = () => [cluster.primary.url(), cluster.replicas[0]!.url()] as const;
+
+  test.each(Object.entries({
+    "a list of URLs": () => urls(),
+    "a target with other options": () => [urls()[0], { url: urls()[1], prepare: false }],
+    "a target that repeats the values": () => [{ url: urls()[0], ...VALUES }, urls()[1]],
+    "a URL with two hosts": () =>
+      urls()[0].replace(/@[^/]+/, (host) => `${host},${/@([^/]+)/.exec(urls()[1])?.[1]}`),
+  }))("holdfast/postgres: %s", async (_, target) => {
+    const lines = watchWarnings();
+    await using db = connect(target(), { ...VALUES, deferUrlCheck: true });
+    const primary = await db.query(TEXT, [], { readPreference: "primary" });
+    const replica = await db.query(TEXT, [], { readPreference: "secondary" });
+    expect(primary.rows).toEqual([{ ...ROW, isReplica: false }]);
+    expect(replica.rows).toEqual([{ ...ROW, isReplica: true }]);
+    expect(lines).toEqual([]);
+  });
+
+  test("holdfast/postgres: a Hyperdrive binding", async () => {
+    const binding = { connectionString: `${urls()[0]}?sslmode=disable`, connect() {} };
+    await using db = connect(binding, { transform: "camel", cached: false });
+    expect((await db.query("select 1 as user_id")).rows).toEqual([{ userId: 1 }]);
+  });
+
+  test("holdfast/neon", async () => {
+    const types = { getTypeParser: (type: number) => type === 20 ? BigInt : String };
+    await using db = connectNeon(double.options(), { types, timestamp: "utc" });
+    expect((await db.query(TEXT)).rows).toMatchObject([{ big_one: 1n, at: ROW.at }]);
+  });
+});
+
+test("connect() of holdfast/planetscale gives cast and format to every target", async () => {
+  const sent: string[] = [];
+  const fetch = (_: string, { body }: { body: unknown }) => {
+    sent.push((JSON.parse(body as string) as { query: string }).query);
+    const rows = [{ lengths: ["1"], values: btoa("7") }];
+    const result = { fields: [{ name: "n", type: "INT64" }], rows };
+    return Promise.resolve(Response.json({ session: {}, result }));
+  };
+  const client = { config: { url: MYSQL, fetch }, execute() {} };
+  for (const target of [{ url: MYSQL, fetch }, client]) {
+    await using db = connectPlanetscale(target, {
+      cast: (_field, value) => Number(value),
+      format: (text) => text.replace("?", "'formatted'"),
+    });
+    expect((await db.query("select ?", [1])).rows).toEqual([{ n: 7 }]);
+    expect(sent.splice(0)).toContain("select 'formatted'");
+  }
+});
+
+describe("connect() refuses a value option that it cannot apply", () => {
+  test("beside a connector, which has its options already", () => {
+    expect(problemsOf(() => connect([URL, own()], { transform: "camel" }))).toMatchObject([
+      { path: "transform", allowed: expect.stringContaining("each connector") },
+    ]);
+    expect(refusedPaths(() => connectNeon(atNeon(), { timestamp: "utc" }))).toEqual(["timestamp"]);
+    expect(refusedPaths(() => connectPlanetscale(planetscale(MYSQL), { cast: castValue })))
+      .toEqual(["cast"]);
+  });
+
+  test("if a target has another value", () => {
+    const target = [URL, { url: URL, transform: "kebab" }] as const;
+    expect(refusedPaths(() => connect(target, { transform: "camel" })))
+      .toEqual(["connect([…])[1].transform"]);
+    const client = { config: { url: MYSQL, cast: String }, execute() {} };
+    expect(refusedPaths(() => connectPlanetscale(client, { cast: castValue })))
+      .toEqual(["connect(…).cast"]);
+  });
+
+  test.each([[[URL, URL]], [undefined]])(
+    "if it is invalid: once, and also with deferUrlCheck (%#)",
+    (target) => {
+      const options = { transform: "snake", timestamp: 1, deferUrlCheck: true } as object;
+      expect(problemsOf(() => connect(target, options)).map(({ path, value }) => [path, value]))
+        .toEqual(expect.arrayContaining([["transform", "an unknown value"]]));
+      expect(refusedPaths(() => connect(target, options)).filter((path) => !/connect/.test(path)))
+        .toEqual(["timestamp", "transform"]);
+    },
+  );
+
+  test("a valid one does not keep deferUrlCheck from deferring", async () => {
+    await using db = connect(undefined, { transform: "camel", deferUrlCheck: true });
+    await expect(db.query("select 1")).rejects.toMatchObject({ code: "OPTION" });
+  });
+
+  test("a valid one does not turn a promise into a target without an address", () => {
+    const problems = problemsOf(() =>
+      connect(Promise.resolve(URL) as never, { transform: "camel" })
+    );
+    expect(problems).toMatchObject([{ value: "a promise" }]);
+  });
+
+  test("a misspelt one is pointed to the second argument", () => {
+    const problems = problemsOf(() => connect({ url: URL, transfrom: 1 } as never));
+    expect(problems).toMatchObject([{ allowed: "connect(url, { transform })" }]);
+  });
+});
+
+describe("endpoints that differ in a value option", () => {
+  const pool = { by: { getByName() {} }, endpoint: "shop" } as never;
+
+  test.each<[string, () => Connector[]]>([
+    ["transform", () => [own({ transform: "camel" }), own(), own()]],
+    ["transform", () => [own({ transform: "camel" }), own({ transform: "pascal" })]],
+    ["transform", () => [own({ transform: "camel" }), atNeon()]],
+    ["transform", () => [pooled(own({ transform: "camel" }), pool), own()]],
+    ["transform", () => [own(), postgresJs(URL, { transform: postgresPackage.toCamel })]],
+    ["transform", () => [own({ transform: { row: (row) => [row] } }), own({ transform: {} })]],
+    ["types", () => [own(), own({ types: { bigint: BIGINT } })]],
+    ["types", () => [BigInt, Number].map((parse) => own({ types: { n: { ...BIGINT, parse } } }))],
+    ["types", () => [atNeon({ types: { getTypeParser: () => String } }), atNeon()]],
+    ["timestamp", () => [atNeon({ timestamp: "utc" }), atNeon()]],
+    [
+      "timestamp",
+      () => [own({ timestamp: "utc" }), remote({ url: "https://a.invalid", token: "t" })],
+    ],
+    ["connection.timezone", () => [own({ connection: { TimeZone: "Asia/Tokyo" } }), own()]],
+    ["cast", () => [planetscale({ url: MYSQL, cast: String }), planetscale(MYSQL)]],
+  ])("get one warning that names %s (%#)", async (name, connectors) => {
+    const [line, ...more] = await warningsOf(connectors());
+    expect(line).toContain(`endpoints "e0" and "e1" differ in the option ${name}`);
+    expect(line).toContain(`connect([primary, replica], { ${name.split(".")[0]} })`);
+    expect(more).toEqual([]);
+  });
+
+  test.each<[string, () => Connector[]]>([
+    ["the same options, written twice", () => [
+      own({ transform: { column: (name) => name.trim() }, types: { n: { ...BIGINT } } }),
+      own({ types: { n: { ...BIGINT } }, transform: { column: (name) => name.trim() } }),
+    ]],
+    ["empty options", () => [own({ types: {}, transform: {}, connection: {} }), own()]],
+    ["other labels of types", () => [own({ types: { a: BIGINT } }), own({ types: { b: BIGINT } })]],
+    ["a function with and without from", () => [
+      own({ transform: { column: String } }),
+      own({ transform: { column: { from: String } } }),
+    ]],
+    ["a case by its name and from postgres.js", () => [
+      own({ transform: "camel" }),
+      postgresJs(URL, { transform: postgresPackage.toCamel }),
+    ]],
+    ["parsers in the forms of two drivers", () => [
+      own({ types: { bigint: BIGINT } }),
+      atNeon({ types: { getTypeParser: () => BigInt } }),
+    ]],
+    ["Neon's default", () => [atNeon({ timestamp: "local" }), atNeon()]],
+    ["the defaults of two drivers", () => [own(), atNeon()]],
+    [
+      "PlanetScale's default",
+      () => [planetscale({ url: MYSQL, cast: castValue }), planetscale(MYSQL)],
+    ],
+    ["a time zone in the URL and in the options", () => [
+      postgres(`${URL}?timezone=UTC`),
+      own({ connection: { TimeZone: "utc", statement_timeout: 1 } }),
+      postgres(`${URL}?options=-c%20timezone%3DUTC`),
+    ]],
+    ["a connector whose options are unknown", () => [own({ transform: "camel" }), scripted()]],
+  ])("get no warning for %s", async (_, connectors) => {
+    expect(await warningsOf(connectors())).toEqual([]);
+  });
+
+  test("get it beside an observer, but not with warnings: false", async () => {
+    const connectors = [own({ transform: "camel" }), own()];
+    expect(await warningsOf(connectors, { warnings: false })).toEqual([]);
+    expect(await warningsOf(connectors, { observer() {} })).toHaveLength(1);
+  });
+
+  test("get it once if they are added later", async () => {
+    const lines = watchWarnings();
+    await using db = createHoldfast({ endpoints: [endpointOf(own({ timestamp: "utc" }), 0)] });
+    await db.query("select 1");
+    db.addEndpoint(endpointOf(own({ timestamp: "utc" }), 1));
+    expect(lines).toEqual([]);
+    for (const index of [2, 3]) db.addEndpoint(endpointOf(own(), index));
+    expect(lines).toEqual([
+      expect.stringContaining('"e0" and "e2" differ in the option timestamp'),
+    ]);
+  });
+});
+
+describe("parts of postgres.js's transform that have no effect", () => {
+  const transform = { undefined: null };
+
+  test.each(Object.entries({
+    postgres: () => own({ transform }),
+    postgresJs: () => postgresJs(URL, { transform }),
+  }))("%s: transform.undefined gets one warning for each client", async (_, connector) => {
+    const connectors = [connector(), connector()];
+    const warning = expect.stringMatching(/transform\.undefined has no effect.*\?\? null/);
+    expect(await warningsOf(connectors)).toEqual([warning]);
+    expect(await warningsOf(connectors)).toEqual([warning]);
+    expect(await warningsOf(connectors, { warnings: false })).toEqual([]);
+  });
+
+  test("transform.column.to gets one, unless columnCase does its work", async () => {
+    const connectors = [own({ transform: { column: { to: String } } })];
+    expect(await warningsOf([postgresJs(URL, { transform: postgresPackage.fromCamel })]))
+      .toHaveLength(1);
+    expect(await warningsOf(connectors)).toEqual([expect.stringMatching(/column\.to.*columnCase/)]);
+    expect(await warningsOf(connectors, { columnCase: "snake" })).toEqual([]);
+  });
+
+  test("postgres.js's default and its postgres.camel get none", async () => {
+    expect(await warningsOf([own({ transform: postgresPackage.camel })])).toEqual([]);
+    expect(await warningsOf([own({ transform: { undefined } })])).toEqual([]);
+  });
+});
