@@ -26,7 +26,6 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     layers: [
       "model/",
       "errors.ts",
-      "internal.ts",
       "ports/",
       "time/",
       "async/",
@@ -65,7 +64,6 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     imports: [
       "src/model/",
       "src/errors.ts",
-      "src/internal.ts",
       "src/ports/",
       "src/time/",
       "src/async/wait.ts",

@@ -52,7 +52,6 @@ import type { Tokens } from "./dispatch/tokens.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ClientState, ScopeSource } from "./client/client-state.ts";
 import { hasOthers } from "./health/hosts.ts";
-import * as internal from "./internal.ts";
 
 /**
  * A database client over several endpoints of one database. It chooses the endpoint for each statement, retries
@@ -69,7 +68,7 @@ export class Holdfast implements AsyncDisposable {
   #ofTools: Session | undefined;
   #closing: Promise<void> | undefined;
   /** @internal Whether `holdfastMiddleware` makes its session the current one unless told otherwise. */
-  [internal.isScopedByDefault] = false;
+  "~isScopedByDefault" = false;
 
   /** @internal Made by {@link createHoldfast}. */
   constructor(
@@ -90,12 +89,12 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal The session in which a call runs now. */
-  [internal.current](): Session {
+  "~current"(): Session {
     return this.#scoped.get() ?? this.#root;
   }
 
   /** @internal The options that it was made of, for its Durable Objects. */
-  get [internal.options](): HoldfastOptions {
+  get "~options"(): HoldfastOptions {
     return this.#options;
   }
 
@@ -115,7 +114,7 @@ export class Holdfast implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().query<R>(statement, params, options);
+    return this["~current"]().query<R>(statement, params, options);
   }
 
   /** Runs one statement on the primary, whatever the read preference. */
@@ -125,7 +124,7 @@ export class Holdfast implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().execute<R>(statement, params, options);
+    return this["~current"]().execute<R>(statement, params, options);
   }
 
   /**
@@ -139,12 +138,12 @@ export class Holdfast implements AsyncDisposable {
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().stream<R>(statement, params, options);
+    return this["~current"]().stream<R>(statement, params, options);
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get [internal.transferHost](): TransferHost {
-    return this[internal.current]()[internal.transferHost];
+  get "~transferHost"(): TransferHost {
+    return this["~current"]()["~transferHost"];
   }
 
   /**
@@ -152,7 +151,7 @@ export class Holdfast implements AsyncDisposable {
    * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this[internal.current]().sql<R>(strings, ...values);
+    return this["~current"]().sql<R>(strings, ...values);
   }
 
   /**
@@ -178,7 +177,7 @@ export class Holdfast implements AsyncDisposable {
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().transaction(work as never, options); // the session has the same overloads
+    return this["~current"]().transaction(work as never, options); // the session has the same overloads
   }
 
   /** Runs up to 250,000 statements in one transaction, and returns their results in order. All are committed, or none. */
@@ -193,7 +192,7 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<Result[]>;
   batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().batch(statements, options);
+    return this["~current"]().batch(statements, options);
   }
 
   /**
@@ -212,7 +211,7 @@ export class Holdfast implements AsyncDisposable {
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
     if (!(this instanceof Holdfast)) refuseDetached();
-    return this[internal.current]().reserve<T>(first as never, second); // the session has the same overloads
+    return this["~current"]().reserve<T>(first as never, second); // the session has the same overloads
   }
 
   /**
@@ -261,7 +260,7 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal The current session, for the wrappers of requests. */
-  [internal.scoped](): CurrentSession<Session> {
+  "~scoped"(): CurrentSession<Session> {
     return this.#scoped;
   }
 
@@ -269,12 +268,12 @@ export class Holdfast implements AsyncDisposable {
    * @internal The session in which an ORM runs a statement now: the current one, or else one that all ORMs share. An
    * application may have one for each of its jobs, and expects to read with one what it has written with another.
    */
-  get [internal.sessionOfTools](): Session {
+  get "~sessionOfTools"(): Session {
     return this.#scoped.get() ?? (this.#ofTools ??= this.session());
   }
 
   /** @internal A session with the bookmark of an HTTP request, which is ignored if it is invalid. */
-  [internal.requestSession](options: SessionOptions, bookmark: string | undefined): Session {
+  "~requestSession"(options: SessionOptions, bookmark: string | undefined): Session {
     return openForVisitor((all) => this.session(all), options, bookmark);
   }
 
@@ -296,7 +295,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
-    return this[internal.current]().tokens;
+    return this["~current"]().tokens;
   }
 
   /** Statistics of all endpoints, from memory: no query is sent. */
@@ -334,7 +333,7 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /** @internal For the HTTP API: renews old results of health checks. Resolves to whether a primary can serve a call. */
-  [internal.checkHealth](
+  "~checkHealth"(
     question: HealthQuestion,
     keep: (work: Promise<unknown>) => void,
   ): Promise<boolean> {
@@ -485,7 +484,7 @@ export class Holdfast implements AsyncDisposable {
     if ((persistentIO || here === undefined) && scoped === undefined) {
       return this.#closing ??= closeClient(this.#client, timeoutMs);
     }
-    return scopeOfRequest(scoped?.[internal.parts].source ?? this.#source)?.settle(timeoutMs) ??
+    return scopeOfRequest(scoped?.["~parts"].source ?? this.#source)?.settle(timeoutMs) ??
       Promise.resolve();
   }
 

@@ -20,7 +20,6 @@ import { sql, type SqlTag } from "./statement/sql-tag.ts";
 import { type LazyFragment, render, type SqlFragment, template } from "./statement/tag/fragment.ts";
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
 import type { Transaction } from "./transaction.ts";
-import * as internal from "./internal.ts";
 
 /** The rows of a statement of `lazySql`. `T` is the type of the list, as in postgres.js. */
 export type RowList<T = Row[]> = T & {
@@ -56,7 +55,7 @@ export interface LazySqlTag extends Pick<SqlTag, keyof SqlTag> {
  * ```
  */
 export function lazySql(db: Holdfast | Session | Transaction | ReservedConnection): LazySqlTag {
-  if (typeof db !== "object" || db === null || !(isClient(db) || internal.statementOwner in db)) {
+  if (typeof db !== "object" || db === null || !(isClient(db) || "~statementOwner" in db)) {
     throw new UsageError(
       "lazySql() takes a client, a session, a transaction or a reserved connection of holdfast: lazySql(connect(url))",
     );
@@ -91,11 +90,11 @@ type Handle = Parameters<typeof lazySql>[0];
 
 /** Not `instanceof`: the client may be of another copy of the package. */
 function isClient(handle: Handle): handle is Holdfast {
-  return internal.scoped in handle;
+  return "~scoped" in handle;
 }
 
 function ownerOf(handle: Handle): SessionOwner {
-  return (isClient(handle) ? handle[internal.current]() : handle)[internal.statementOwner];
+  return (isClient(handle) ? handle["~current"]() : handle)["~statementOwner"];
 }
 
 class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragment {
@@ -161,7 +160,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     const caller = this.#isBound && hasOwnRows ? handle : current ?? handle;
     if (first && isClient(handle)) {
       const refusal = maker.client.settings.tenantRefusal?.(
-        handle[internal.current]()[internal.defaults],
+        handle["~current"]()["~defaults"],
       );
       if (refusal !== undefined) return Promise.reject(refusal);
     }

@@ -26,7 +26,6 @@ import type { TransferHost } from "./streaming/host.ts";
 import type { ReservedStreamOptions } from "./streaming/options.ts";
 import type { ReservedCall } from "./transactions/reserved-statement.ts";
 import { resultsOf } from "./call/to-result.ts";
-import * as internal from "./internal.ts";
 
 /**
  * A connection that is yours until you release it: one session of the database. You may send any text on it,
@@ -98,7 +97,7 @@ export class ReservedConnection implements AsyncDisposable {
   }
 
   /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
-  async [internal.begin](text: string): Promise<void> {
+  async "~begin"(text: string): Promise<void> {
     await this.#reservation.run({ text, params: [], mayDefer: true }, forAnyCaller);
   }
 
@@ -121,17 +120,17 @@ export class ReservedConnection implements AsyncDisposable {
     params?: readonly unknown[],
     options?: ReservedStreamOptions,
   ): AsyncIterableIterator<R> {
-    const host = this?.[internal.transferHost] ?? refuseDetached();
+    const host = this?.["~transferHost"] ?? refuseDetached();
     return streamingOf(host).stream<R>(host, statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
-  get [internal.statementOwner](): SessionOwner {
+  get "~statementOwner"(): SessionOwner {
     return this.#owner;
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get [internal.transferHost](): TransferHost {
+  get "~transferHost"(): TransferHost {
     return { kind: "reserved", owner: this.#reservation, sender: this.#owner };
   }
 

@@ -48,7 +48,6 @@ import { Transaction } from "./transaction.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client/client-state.ts";
 import type { SessionInternals } from "./dispatch/current-session.ts";
 import type { DriverOptions } from "./ports/connector.ts";
-import * as internal from "./internal.ts";
 
 /** Calls that belong together, such as those of one request or unit of work. A session sees its own writes. */
 export class Session implements AsyncDisposable {
@@ -120,16 +119,16 @@ export class Session implements AsyncDisposable {
   ): AsyncIterableIterator<R> {
     if (!(this instanceof Session)) refuseDetached();
     const streaming = required(this.#has, "streaming");
-    return streaming.stream<R>(this[internal.transferHost], statement, params, options);
+    return streaming.stream<R>(this["~transferHost"], statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
-  get [internal.statementOwner](): SessionOwner {
+  get "~statementOwner"(): SessionOwner {
     return this.#owner;
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get [internal.transferHost](): TransferHost {
+  get "~transferHost"(): TransferHost {
     return {
       kind: "session",
       owner: this.#source,
@@ -301,7 +300,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal For an entry that stands in for a driver (`holdfast/pg`). */
-  get [internal.parts](): SessionInternals<Session> {
+  get "~parts"(): SessionInternals<Session> {
     const source = this.#source;
     return {
       client: this.#client,
@@ -319,7 +318,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal One query in a read-only transaction that is rolled back, for `holdfast/hono`. */
-  async [internal.queryReadOnly](
+  async "~queryReadOnly"(
     text: string,
     params: readonly unknown[] | undefined,
     options: TransactionOptions,
@@ -339,7 +338,7 @@ export class Session implements AsyncDisposable {
     const { Tokens } = required(this.#has, "exactlyOnce");
     const client = this.#client, defaults = this.#defaults;
     if (client.settings.tenantRefusal?.(defaults) === undefined) return new Tokens(client, this);
-    return new Tokens(client, this[internal.withDefaults]({ ...defaults, withoutTenant: true }));
+    return new Tokens(client, this["~withDefaults"]({ ...defaults, withoutTenant: true }));
   }
 
   /**
@@ -358,28 +357,28 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal Its options, with the role and the settings that it inherits. */
-  get [internal.defaults](): SessionTerms {
+  get "~defaults"(): SessionTerms {
     return this.#defaults;
   }
 
   /** @internal Whether it has made a write, or may have. */
-  get [internal.hasWritten](): boolean {
+  get "~hasWritten"(): boolean {
     return this.#bookmarks?.own.hasWritten === true;
   }
 
   /** @internal The same session without its `signal`. */
-  [internal.withoutSignal](): Session {
+  "~withoutSignal"(): Session {
     const { signal, ...defaults } = this.#defaults;
-    return signal ? this[internal.withDefaults](defaults) : this;
+    return signal ? this["~withDefaults"](defaults) : this;
   }
 
   /** @internal Not private: tsc would then assign the class to a variable, and no bundler could leave it out. */
-  [internal.withDefaults](defaults: SessionTerms): Session {
+  "~withDefaults"(defaults: SessionTerms): Session {
     return new Session(this.#source, this.#has, defaults, this.#bookmarks);
   }
 
   /** @internal As `bookmark`, but never waits for the next primary: `holdfast/hono` can answer without one. */
-  async [internal.bookmarkIfAvailable](withinMs: number = Infinity): Promise<string | undefined> {
+  async "~bookmarkIfAvailable"(withinMs: number = Infinity): Promise<string | undefined> {
     this.#refuseIfClosed();
     if (this.#bookmarks === undefined) return undefined;
     const { timeoutMs, signal } = this.#waitLimit;
@@ -494,7 +493,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** @internal What a text does. `holdfast/kysely` and `holdfast/hono` choose by it how to run the text. */
-  [internal.planOf](text: string): Plan {
+  "~planOf"(text: string): Plan {
     return planFor(this.#client.plans, text, this.#client.dialect);
   }
 }

@@ -18,7 +18,6 @@ import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { TransactionStreamOptions } from "./streaming/options.ts";
-import * as internal from "./internal.ts";
 
 /** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
 export class Transaction {
@@ -86,17 +85,17 @@ export class Transaction {
     params?: readonly unknown[],
     options?: TransactionStreamOptions,
   ): AsyncIterableIterator<R> {
-    const host = this?.[internal.transferHost] ?? refuseDetached();
+    const host = this?.["~transferHost"] ?? refuseDetached();
     return streamingOf(host).stream<R>(host, statement, params, options);
   }
 
   /** @internal For nested statements, and for `lazySql`. */
-  get [internal.statementOwner](): SessionOwner {
+  get "~statementOwner"(): SessionOwner {
     return this.#owner;
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
-  get [internal.transferHost](): TransferHost {
+  get "~transferHost"(): TransferHost {
     const open = this.#open;
     return {
       kind: "transaction",

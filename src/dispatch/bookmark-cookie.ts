@@ -4,8 +4,6 @@
  * @module
  */
 
-import * as internal from "../internal.ts";
-
 export const BOOKMARK_COOKIE = "__Host-holdfast-bookmark";
 /** The cookie's lifetime in seconds. Any usable replica is assumed to have replayed the write within this time. */
 const MAX_AGE_S = 3_600;
@@ -21,7 +19,7 @@ export function cookieMaxAge(bookmark: string, carried: string | undefined): num
 
 /** The member of the public class `Session` that is used here. */
 export interface BookmarkSource {
-  [internal.bookmarkIfAvailable](withinMs: number): Promise<string | undefined>;
+  "~bookmarkIfAvailable"(withinMs: number): Promise<string | undefined>;
 }
 
 /** How long a response waits for its bookmark (our choice). After this time it is sent without the bookmark. */
@@ -32,5 +30,5 @@ const BOOKMARK_MS = 1_000;
  * committed either way.
  */
 export function bookmarkSoon(session: BookmarkSource): Promise<string | undefined> {
-  return session[internal.bookmarkIfAvailable](BOOKMARK_MS).catch(() => undefined);
+  return session["~bookmarkIfAvailable"](BOOKMARK_MS).catch(() => undefined);
 }

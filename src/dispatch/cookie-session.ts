@@ -13,7 +13,6 @@ import {
   cookieMaxAge,
 } from "./bookmark-cookie.ts";
 import type { CurrentSession, ScopedSession } from "./current-session.ts";
-import * as internal from "../internal.ts";
 
 /** What `withSession` provides. `S`: the public class `Session`. */
 export interface CookieSessionHost<S extends ScopedSession<S>, T> {
@@ -32,14 +31,14 @@ export async function runWithCookies<S extends ScopedSession<S> & BookmarkSource
   checkCookieJar(jar, options);
   const carried = bookmarkIn(jar);
   const session = sharingWrites(open(carried), scoped.get());
-  const { bookmarks, client } = session[internal.parts];
+  const { bookmarks, client } = session["~parts"];
   try {
     return await run(session);
   } finally {
     if (bookmarks?.own.hasWritten) {
       // A concurrent session has set the cookie, and an earlier position must not replace its one.
       if (bookmarkIn(jar) !== carried) bookmarks.own.expireBookmark();
-      const bookmark = await bookmarkSoon(session[internal.withoutSignal]());
+      const bookmark = await bookmarkSoon(session["~withoutSignal"]());
       const isDropped = bookmark !== undefined && !await trySetCookie(jar, bookmark);
       if (isDropped && !bookmarks.isCarried && !scoped.hasWarned) {
         scoped.hasWarned = true;
@@ -56,8 +55,8 @@ function bookmarkIn(jar: CookieJar): string | undefined {
 
 /** Lets a nested session and the outer one see each other's writes, unless they have different bookmarks. */
 function sharingWrites<S extends ScopedSession<S>>(session: S, outer: S | undefined): S {
-  const { source, defaults, bookmarks, derive } = session[internal.parts];
-  const shared = outer?.[internal.parts].bookmarks;
+  const { source, defaults, bookmarks, derive } = session["~parts"];
+  const shared = outer?.["~parts"].bookmarks;
   return bookmarks && shared?.adopt(bookmarks) ? derive(source, defaults, shared) : session;
 }
 

@@ -16,14 +16,13 @@ import type { Result } from "../model/result.ts";
 import type { SessionTerms } from "../options/call.ts";
 import type { SessionReads } from "./session-reads.ts";
 import type { ClientState, IoScope, ScopeSource } from "../client/client-state.ts";
-import * as internal from "../internal.ts";
 
 /** The members of the public class `Session` that are used here. */
 export interface ScopedSession<S> {
-  readonly [internal.defaults]: SessionTerms;
-  readonly [internal.parts]: SessionInternals<S>;
-  [internal.withoutSignal](): S;
-  [internal.withDefaults](defaults: SessionTerms): S;
+  readonly "~defaults": SessionTerms;
+  readonly "~parts": SessionInternals<S>;
+  "~withoutSignal"(): S;
+  "~withDefaults"(defaults: SessionTerms): S;
 }
 
 /** What the asynchronous context holds. */
@@ -34,8 +33,7 @@ interface Frame<S> {
 }
 
 /** Whether a call has other rights in the session than outside. */
-function hasIdentity(session: { readonly [internal.defaults]: SessionTerms } | undefined): boolean {
-  const terms = session?.[internal.defaults];
+function hasIdentity(terms: SessionTerms | undefined): boolean {
   return terms?.settings !== undefined || terms?.withoutTenant === true ||
     terms?.request?.tenantRefusal !== undefined;
 }
@@ -69,14 +67,15 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
 
   /** A function that runs later work in `session`. `undefined`: that work has the same rights without. */
   keeping(session: S): (<T>(work: () => T) => T) | undefined {
-    return hasIdentity(session) ? (work) => this.runAs(session, work) : undefined;
+    return hasIdentity(session["~defaults"]) ? (work) => this.runAs(session, work) : undefined;
   }
 
   runAs<T>(session: S | undefined, work: () => T): T {
-    if (!this.#local || !(hasIdentity(session) || hasIdentity(this.get()))) {
+    const terms = session?.["~defaults"];
+    if (!this.#local || !(hasIdentity(terms) || hasIdentity(this.get()?.["~defaults"]))) {
       return work();
     }
-    return this.#enter(this.#local, { session: session?.[internal.withoutSignal]() }, work);
+    return this.#local.run({ session: session?.["~withoutSignal"]() }, this.#entering(terms, work));
   }
 
   close(): void {
@@ -88,8 +87,8 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   /** Throws a `UsageError` if the runtime could lose the session's tenant, and the call would then run as the login. */
   checkRuntime(session: S): void {
     const fault = this.#runtime.asyncLocalFault?.();
-    if (fault === undefined || session[internal.parts].client.settings.requiresTenant) return;
-    if (tenantNames(session[internal.defaults]).length === 0) return;
+    if (fault === undefined || session["~parts"].client.settings.requiresTenant) return;
+    if (tenantNames(session["~defaults"]).length === 0) return;
     throw new UsageError(
       `This session was refused, because a call could run without its role and settings: ${fault}, ` +
         "or set requireTenant, or query through db.session()",
@@ -110,27 +109,28 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#local) throw new UsageError(NO_STORAGE);
     if (session !== undefined) this.checkRuntime(session);
     const frame: Frame<S> = { session, phase: "calling" };
-    const result = this.#enter(this.#local, frame, work);
+    const terms = session?.["~defaults"];
+    const result = this.#local.run(frame, this.#entering(terms, work));
     frame.phase = undefined;
     if (!(result instanceof Promise)) return result;
     frame.phase = "awaiting";
     const end = (): void => {
       frame.phase = undefined;
-      frame.session = session?.[internal.withoutSignal]();
-      const terms = frame.session?.[internal.defaults];
+      if (terms?.signal) frame.session = session?.["~withoutSignal"]();
       if (terms?.withoutTenant !== true || terms.request) return;
-      frame.session = frame.session?.[internal.withDefaults]({ ...terms, withoutTenant: false });
+      const { signal: _, ...lasting } = terms;
+      frame.session = session?.["~withDefaults"]({ ...lasting, withoutTenant: false });
     };
     if (isAwaited) return ending(result, end) as T;
     result.then(end, end);
     return result;
   }
 
-  #enter<T>(local: AsyncLocal<Frame<S>>, frame: Frame<S>, work: () => T): T {
-    const { session } = frame, { aroundTenant } = this;
-    this.#hadIdentity ||= hasIdentity(session);
-    const isWrapped = aroundTenant && session && tenantNames(session[internal.defaults]).length > 0;
-    return local.run(frame, isWrapped ? () => aroundTenant(work) : work);
+  /** Records that `work` begins in a session with these terms, and returns the function to run. */
+  #entering<T>(terms: SessionTerms | undefined, work: () => T): () => T {
+    const { aroundTenant } = this;
+    this.#hadIdentity ||= hasIdentity(terms);
+    return aroundTenant && terms && tenantNames(terms).length > 0 ? () => aroundTenant(work) : work;
   }
 }
 

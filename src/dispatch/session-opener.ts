@@ -13,7 +13,6 @@ import type { BookmarkSource } from "./bookmark-cookie.ts";
 import { type Capabilities, required } from "./capabilities.ts";
 import type { CurrentSession, ScopedSession, SessionInternals } from "./current-session.ts";
 import { sessionTerms } from "./session-terms.ts";
-import * as internal from "../internal.ts";
 
 type Work<S, T> = (session: S) => T | PromiseLike<T>;
 
@@ -24,7 +23,7 @@ export class SessionOpener<S extends ScopedSession<S> & BookmarkSource> {
   readonly #scoped: CurrentSession<S>;
 
   constructor(root: S, has: Capabilities, scoped: CurrentSession<S>) {
-    this.#root = root[internal.parts];
+    this.#root = root["~parts"];
     this.#has = has;
     this.#scoped = scoped;
   }
@@ -32,10 +31,10 @@ export class SessionOpener<S extends ScopedSession<S> & BookmarkSource> {
   /** Without a bookmark of its own, the session shares the writes of `outer`. */
   open(options: SessionOptions, isBound: boolean, outer?: S): S {
     const { waitUntil, context, handed, ...given } = readSession(options);
-    const defaults = sessionTerms(this.#has, given, this.#scoped.get()?.[internal.defaults]);
+    const defaults = sessionTerms(this.#has, given, this.#scoped.get()?.["~defaults"]);
     const source = sourceOfSession(this.#root.source, waitUntil, context, isBound);
     if (!handed && (outer !== undefined || !this.#has.readYourWrites)) {
-      return this.#root.derive(source, defaults, outer?.[internal.parts].bookmarks);
+      return this.#root.derive(source, defaults, outer?.["~parts"].bookmarks);
     }
     const { Bookmarks } = required(this.#has, "readYourWrites");
     return this.#root.derive(source, defaults, new Bookmarks(source, handed));
@@ -77,7 +76,7 @@ export function openForVisitor<S extends ScopedSession<S>>(
 ): S {
   try {
     const session = open(bookmark ? { ...options, bookmark } : options);
-    if (bookmark) session[internal.parts].bookmarks?.ignoreIfInvalid();
+    if (bookmark) session["~parts"].bookmarks?.ignoreIfInvalid();
     return session;
   } catch (error) {
     if (error instanceof BookmarkError) return open(options);

@@ -17,7 +17,6 @@ import { ALL } from "./all-capabilities.ts";
 import { connectError, type OptionNames, ownOptionsOf, targetPath } from "./connect-problems.ts";
 import { readValues, type Values } from "./connect-values.ts";
 import { createHoldfast } from "./create-holdfast.ts";
-import * as internal from "../internal.ts";
 
 export { withValues } from "./connect-values.ts";
 
@@ -66,7 +65,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   try {
     if (found.length === 0) {
       const db = createHoldfast(all);
-      db[internal.isScopedByDefault] = true;
+      db["~isScopedByDefault"] = true;
       return db;
     }
     resolveOptions(all, ALL); // only for its problems
@@ -79,7 +78,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   // The client starts closed. If another option is invalid, this throws again.
   const unused = unusedConnector(driver);
   const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
-  const { client } = db[internal.sessionOfTools][internal.parts];
+  const { client } = db["~sessionOfTools"]["~parts"];
   client.closed = true;
   client.deferredError = toError;
   return db;

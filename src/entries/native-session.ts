@@ -24,7 +24,6 @@ import { type Bound, boundOf, withTimeout } from "../async/wait.ts";
 import { hasHttp } from "../call/query.ts";
 import type { Pool } from "../pool/pool.ts";
 import { RAW, sendText } from "../pool/send.ts";
-import * as internal from "../internal.ts";
 
 export type { HealthEndpoint, Lease, NativeStatement, RequestScope, Reservation };
 export { keepsSession, type ReservedCall } from "../transactions/reserved-statement.ts";
@@ -67,7 +66,7 @@ export class NativeSession {
   readonly #parts: SessionInternals<Session>;
 
   constructor(session: Session) {
-    this.#parts = session[internal.parts];
+    this.#parts = session["~parts"];
     this.client = this.#parts.client;
   }
 

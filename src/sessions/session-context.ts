@@ -12,7 +12,6 @@
 
 import { UsageError } from "../errors.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../model/session-settings.ts";
-import * as internal from "../internal.ts";
 
 /** The options of a session that determine the privileges of its calls. */
 export interface SessionIdentity {
@@ -38,7 +37,7 @@ export interface SessionContext {
   /** The client is closed: ends the cost of its sessions for the process's promises. */
   close(): void;
   /** The session of the enclosing `withSession`, if there is one. */
-  get(): { readonly [internal.defaults]: SessionIdentity } | undefined;
+  get(): { readonly "~defaults": SessionIdentity } | undefined;
   /**
    * Runs `work` with `session` as the current session; `undefined`: with none. The context stays
    * unchanged if neither `session` nor the current session has a `SessionIdentity` option.
@@ -73,9 +72,9 @@ export function settingsGuard(
   { currentSession }: { readonly currentSession: SessionContext | undefined },
   own: SessionSettings | undefined,
 ): () => UsageError | undefined {
-  const atFirst = currentSession?.get()?.[internal.defaults].settings?.key;
+  const atFirst = currentSession?.get()?.["~defaults"].settings?.key;
   return () => {
-    const key = currentSession?.get()?.[internal.defaults].settings?.key;
+    const key = currentSession?.get()?.["~defaults"].settings?.key;
     const isOther = key !== undefined && key !== atFirst && key !== own?.key;
     return isOther ? new UsageError(OTHER_SETTINGS) : undefined;
   };

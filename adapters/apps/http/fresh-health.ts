@@ -7,7 +7,6 @@
 import type { Context } from "hono";
 import type { Holdfast, Stats } from "../../../mod.ts";
 import { contextOf } from "./session-of.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** Reads the store, runs the health checks that are overdue, and reads the statistics. */
 export async function freshStats(
@@ -15,6 +14,6 @@ export async function freshStats(
   c: Context,
   question: "statistics" | "stream" = "statistics",
 ): Promise<Stats> {
-  await db[internal.checkHealth](question, (work) => contextOf(c).ctx?.waitUntil(work));
+  await db["~checkHealth"](question, (work) => contextOf(c).ctx?.waitUntil(work));
   return db.stats();
 }

@@ -22,7 +22,6 @@ import {
 } from "../../integrations/requests/request-settings.ts";
 import { inRequest } from "../../integrations/requests/same-request.ts";
 import { contextOf, type HonoSessionOptions } from "./session-of.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** The Hono environment that declares `c.var.db`. Use it as `new Hono<SessionEnv>()`. */
 export interface SessionEnv {
@@ -87,7 +86,7 @@ export function holdfastMiddleware(
     next: Next,
     adopt: (opened: Session) => Session,
   ): Promise<void> => {
-    const { scope = db[internal.isScopedByDefault] || wrapper.hasSettings } = options;
+    const { scope = db["~isScopedByDefault"] || wrapper.hasSettings } = options;
     const carried = carriedBy((name) => c.req.header(name), carrier);
     let chosen: HonoSessionOptions | undefined;
     try {
@@ -96,7 +95,7 @@ export function holdfastMiddleware(
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
     }
-    const opened = db[internal.requestSession]({
+    const opened = db["~requestSession"]({
       ...chosen,
       ...contextOf(c),
       timeoutMs,
@@ -104,11 +103,11 @@ export function holdfastMiddleware(
       ...(readPreference !== undefined && { readPreference }),
     }, carried);
     const session = scope ? adopt(opened) : opened;
-    const { bookmarks } = session[internal.parts];
+    const { bookmarks } = session["~parts"];
     if (bookmarks && carrier !== "none") bookmarks.isCarried = true;
     c.set("db", session);
-    await (scope ? db[internal.scoped]().run(session, next) : next());
-    const run = scope && db[internal.scoped]().keeping(session);
+    await (scope ? db["~scoped"]().run(session, next) : next());
+    const run = scope && db["~scoped"]().keeping(session);
     if (run && c.finalized) respond(c, withBodyIn(run, c.res));
     if (carrier === "none") return;
     const bookmark = await bookmarkSoon(session);

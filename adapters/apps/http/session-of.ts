@@ -6,7 +6,6 @@
 
 import type { Context } from "hono";
 import type { Holdfast, Session, SessionOptions } from "../../../mod.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** The session options other than the execution context and the bookmark, which come from the request. */
 export type HonoSessionOptions = Pick<
@@ -19,7 +18,7 @@ export type HonoSessionOptions = Pick<
  * caller's earlier writes, which the session's reads must see. An unusable bookmark is ignored.
  */
 export function sessionOf(db: Holdfast, c: Context, bookmark?: string): Session {
-  return db[internal.requestSession]({ signal: c.req.raw.signal, ...contextOf(c) }, bookmark);
+  return db["~requestSession"]({ signal: c.req.raw.signal, ...contextOf(c) }, bookmark);
 }
 
 /** The request's execution context, if any. Node, Deno and Bun have none, and there Hono's getter throws. */

@@ -12,7 +12,6 @@ import { type CoordinatorClass, coordinatorClass, type ObjectBase } from "./obje
 import { type PoolClass, poolClass } from "./pool-class.ts";
 import { withObjectNames } from "./pool/object-names.ts";
 import { wakeOrTick } from "./watchdog.ts";
-import * as internal from "../../../src/internal.ts";
 
 /**
  * Creates the class of the coordinator: the Durable Object behind `store: durableObject(…)`, which stores the isolates'
@@ -69,7 +68,7 @@ export function watchdog(db: Holdfast): () => Promise<void> {
 }
 
 function optionsOf(db: Holdfast, call: string): HoldfastOptions {
-  const options = (db as Partial<Holdfast> | undefined)?.[internal.options];
+  const options = (db as Partial<Holdfast> | undefined)?.["~options"];
   if (options !== undefined) return options;
   throw new UsageError(
     `${call} needs the client that connect() or createHoldfast() returned, not a session or an ORM`,

@@ -7,14 +7,13 @@
 
 import type { Field, Holdfast, Session } from "../../../mod.ts";
 import { quietly } from "../../../src/model/quietly.ts";
-import * as internal from "../../../src/internal.ts";
 
 type Decoder = (value: unknown, ...more: unknown[]) => unknown;
 
 /** Whether the client's endpoints only stand in for a database. */
 export function isScripted(db: Holdfast | Session): boolean {
   // An application's own wrapper of a client has no internal members.
-  const endpoints = quietly(() => [...db[internal.transferHost].owner.client.endpoints.values()]);
+  const endpoints = quietly(() => [...db["~transferHost"].owner.client.endpoints.values()]);
   return endpoints?.every(({ connector }) => connector.hasCatalog === false) === true;
 }
 

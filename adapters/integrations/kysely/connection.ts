@@ -27,7 +27,6 @@ import {
 } from "../../shared/query-builders/pg-rows.ts";
 import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
 import { type ConvertibleResult, mysqlResult, pgResult } from "./results.ts";
-import * as internal from "../../../src/internal.ts";
 
 /**
  * Matches functions that return the server's id for the connection. The caller may use the id to cancel later
@@ -94,7 +93,7 @@ export class HoldfastConnection implements DatabaseConnection {
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */
   #needsSession(session: Session, text: string): boolean {
-    return CONNECTION_ID_CALL.test(text) || session[internal.planOf](text).loss !== undefined;
+    return CONNECTION_ID_CALL.test(text) || session["~planOf"](text).loss !== undefined;
   }
 
   /**
@@ -128,7 +127,7 @@ export class HoldfastConnection implements DatabaseConnection {
       fields = first.fields;
       parsers = columnParsers(fields, this.#types);
     };
-    const host = { ...(reserved ?? this.#session())[internal.transferHost], onOpen };
+    const host = { ...(reserved ?? this.#session())["~transferHost"], onOpen };
     const rows: RawRow[] = [];
     // The caller declares the row type `R`, which is not checked at run time.
     const chunk = () => ({ rows: rowsOf(fields, rows.splice(0), parsers) as R[] });
@@ -154,7 +153,7 @@ export class HoldfastConnection implements DatabaseConnection {
     const level = isolationLevel === undefined ? "" : ` isolation level ${isolationLevel}`;
     const access = accessMode === undefined ? "" : ` ${accessMode}`;
     if (this.#session().dialect === "postgres") {
-      await reserved[internal.begin](`start transaction${level}${access}`);
+      await reserved["~begin"](`start transaction${level}${access}`);
       return;
     }
     // In MySQL the isolation level must be set before the transaction starts.

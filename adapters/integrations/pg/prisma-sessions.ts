@@ -11,7 +11,6 @@ import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { type ClientGroup, factsOf } from "./client-group.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** A Prisma client extension, to be passed to `prisma.$extends()`. */
 export interface PrismaExtension {
@@ -41,12 +40,12 @@ export function prismaSessions(db: Holdfast): PrismaExtension {
   if (typeof db?.withSession !== "function") {
     throw new UsageError("prismaSessions takes a client: prisma.$extends(prismaSessions(db))");
   }
-  const { separatedInPrisma } = factsOf(db[internal.sessionOfTools][internal.parts].client);
+  const { separatedInPrisma } = factsOf(db["~sessionOfTools"]["~parts"].client);
   const turns = new WeakMap<object, Promise<unknown>>();
   const hooks: PrismaExtension["query"] = {
     async $allOperations({ args, query }) {
-      const session = db[internal.sessionOfTools];
-      const { settings } = session[internal.defaults];
+      const session = db["~sessionOfTools"];
+      const { settings } = session["~defaults"];
       if (settings !== undefined) separatedInPrisma.add(settings);
       if (!turns.has(session)) turns.set(session, setImmediate().then(() => turns.delete(session)));
       await turns.get(session);

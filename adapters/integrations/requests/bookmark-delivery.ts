@@ -12,7 +12,6 @@ import { isPlainResponse } from "./exchange.ts";
 import type { Exchange } from "./frameworks.ts";
 import { h3EventIn, runH3Handler } from "./h3.ts";
 import { addHeaderTo } from "./node-response.ts";
-import * as internal from "../../../src/internal.ts";
 
 type Handler = () => Promise<unknown>;
 type PendingHeader = Promise<ResponseHeader | undefined> | undefined;
@@ -24,7 +23,7 @@ export class BookmarkDelivery {
   readonly #args: unknown[];
   readonly #exchange: Exchange;
   readonly #header: (() => PendingHeader) | undefined;
-  readonly #bookmarks: Session[typeof internal.parts]["bookmarks"];
+  readonly #bookmarks: Session["~parts"]["bookmarks"];
   /** Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header. */
   readonly #isOutermost: boolean;
   #isH3 = false;
@@ -41,7 +40,7 @@ export class BookmarkDelivery {
     this.#args = args;
     this.#exchange = exchange;
     this.#header = header;
-    this.#bookmarks = session[internal.parts].bookmarks;
+    this.#bookmarks = session["~parts"].bookmarks;
     this.#isOutermost = this.#bookmarks?.isCarried === false;
     if (header !== undefined) this.#setCarried(true);
   }
@@ -86,6 +85,6 @@ export class BookmarkDelivery {
   }
 
   readonly #onMissed = (): void => {
-    if (this.#isOutermost && this.#session[internal.hasWritten]) warnOfDroppedBookmark(this.#db);
+    if (this.#isOutermost && this.#session["~hasWritten"]) warnOfDroppedBookmark(this.#db);
   };
 }

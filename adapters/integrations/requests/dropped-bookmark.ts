@@ -7,7 +7,6 @@
 import type { Holdfast } from "../../../src/holdfast.ts";
 import { headersOf, isFetchResponse } from "./exchange.ts";
 import { fieldsOf, type UnknownRecord } from "./frameworks.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** Whether a handler's result leads to an HTTP response without the bookmark. A timer, a queue or an email has none. */
 export function dropsBookmark(
@@ -36,7 +35,7 @@ export function isThrownResponse(thrown: unknown): boolean {
 
 /** Warns once for each client. */
 export function warnOfDroppedBookmark(db: Holdfast): void {
-  const scoped = db[internal.scoped]();
+  const scoped = db["~scoped"]();
   if (scoped.hasWarned) return;
   scoped.hasWarned = true;
   // oxlint-disable-next-line no-console -- the writes are committed, so the request must not fail

@@ -7,7 +7,6 @@
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { SessionOptions, SettingValue } from "../../../src/options/call.ts";
 import type { Exchange } from "./frameworks.ts";
-import * as internal from "../../../src/internal.ts";
 
 /**
  * The database role and settings of each request's session. Each option is a value, or a function that receives the
@@ -42,8 +41,8 @@ export async function settingsOf<Args extends unknown[]>(
   options: RequestSettings<Args>,
   args: Args,
 ): Promise<Pick<SessionOptions, typeof NAMES[number]>> {
-  const scoped = db[internal.scoped]();
-  const around = scoped.get()?.[internal.defaults];
+  const scoped = db["~scoped"]();
+  const around = scoped.get()?.["~defaults"];
   // A request whose tenant is unknown may look it up, as one from outside does.
   if (around?.request?.tenantRefusal?.(around)) {
     return await scoped.run(undefined, () => settingsOf(db, options, args));

@@ -20,7 +20,6 @@ import {
   sharesCredential,
 } from "./request-origin.ts";
 import { unknownTenantRefusal } from "./unknown-tenant.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** Stands for one wrapped function, or one middleware. */
 interface Wrapper {
@@ -68,7 +67,7 @@ export async function inRequest<T>(
   work: (adopt: (opened: Session) => Session) => Promise<T>,
 ): Promise<T> {
   const objects = objectsOf(exchange);
-  const scoped = db[internal.scoped]();
+  const scoped = db["~scoped"]();
   const { outer, known, withheld } = findOuter(scoped, wrapper, exchange, objects);
   // A function that has neither a request nor a tenant to choose may call itself.
   const entry = outer === undefined && (objects.length > 0 || wrapper.hasSettings)
@@ -126,7 +125,7 @@ function findOuter(
   objects: readonly object[],
 ): Inheritance {
   const current = scoped.get();
-  const around = current?.[internal.defaults].request as KnownRequest | undefined; // from `adopt`
+  const around = current?.["~defaults"].request as KnownRequest | undefined; // from `adopt`
   if (current && objects.some((one) => around?.objects?.has(one))) {
     return { outer: current, known: around };
   }
@@ -142,7 +141,7 @@ function findOuter(
   if (objects.length === 0) return isEntry ? {} : { outer: current, known: around };
   if (around?.objects !== undefined) return insideRequest(current, around, wrapper, exchange);
   const isCaller = isCalledByWithSession(scoped, wrapper, exchange);
-  return isCaller && !isEntry && current[internal.defaults].withoutTenant !== true
+  return isCaller && !isEntry && current["~defaults"].withoutTenant !== true
     ? { outer: current }
     : {};
 }
@@ -199,7 +198,7 @@ function forSubrequest(
   }
   if (wrapper !== entry || !wrapper.hasSettings || (isMadeHere && !isLocal(caller))) return current;
   // It looks as its caller did, so it could be another visitor's: it sees the writes, and gets a tenant of its own.
-  return current[internal.withDefaults]({ ...current[internal.defaults], settings: undefined });
+  return current["~withDefaults"]({ ...current["~defaults"], settings: undefined });
 }
 
 /** Whether a request that inherits nothing could be a subrequest all the same. */
@@ -221,7 +220,7 @@ function mayBeSubrequest(exchange: Exchange, { exchange: caller, headers }: Arri
 
 /** The names of the settings without which a subrequest of `session` may have more rights. `undefined`: none. */
 function tenantOf(
-  { [internal.defaults]: defaults, [internal.parts]: parts }: Session,
+  { "~defaults": defaults, "~parts": parts }: Session,
   { withheld = [] }: Arrival,
 ): Arrival["withheld"] {
   const all = [...tenantNames(defaults), ...defaults.withoutTenant === true ? [] : withheld];
@@ -248,8 +247,8 @@ function objectsOf({ request, incoming }: Exchange): object[] {
  * bookmark, but never those of another session: a server that was started in one has it in all its requests.
  */
 function forRequest(session: Session, request: KnownRequest, current?: Session): Session {
-  const { source, defaults, bookmarks, derive } = session[internal.parts];
-  const outer = current?.[internal.defaults].request && current[internal.parts].bookmarks;
+  const { source, defaults, bookmarks, derive } = session["~parts"];
+  const outer = current?.["~defaults"].request && current["~parts"].bookmarks;
   const isShared = bookmarks !== undefined && outer?.adopt(bookmarks) === true;
   return derive(source, { ...defaults, request }, isShared ? outer : bookmarks);
 }

@@ -36,7 +36,6 @@ import {
   settingsOf,
 } from "./request-settings.ts";
 import { inRequest } from "./same-request.ts";
-import * as internal from "../../../src/internal.ts";
 
 /**
  * The options of {@link sessionPerRequest}: the defaults of each request's session, and how to carry the session's
@@ -212,13 +211,13 @@ async function handle(
     const chosen = hasSettings(defaults) ? await settingsOf(db, defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
-    session = adopt(db[internal.requestSession](options, carried));
+    session = adopt(db["~requestSession"](options, carried));
   } catch (error) {
     if (!hasSettings(defaults)) throw error;
     return await refuseRequest(error, exchange, args);
   }
   const { response, hono, koa } = exchange;
-  const run = db[internal.scoped]().keeping(session);
+  const scoped = db["~scoped"](), run = scoped.keeping(session);
   const delivery = carrier === "none" ? undefined : new BookmarkDelivery(
     db,
     session,
@@ -229,7 +228,7 @@ async function handle(
   if (delivery !== undefined) handler = delivery.attach(handler);
   let result: unknown;
   try {
-    result = await db[internal.scoped]().run(session, handler);
+    result = await scoped.run(session, handler);
   } catch (thrown) {
     const added = await delivery?.headerForThrown(thrown);
     throw added ? responseWith(thrown as Response, added) : thrown;
@@ -263,7 +262,7 @@ function headerOfSession(
   carrier: BookmarkCarrier,
   carried: string | undefined,
 ): Promise<ResponseHeader | undefined> | undefined {
-  if (!session[internal.hasWritten]) return undefined;
+  if (!session["~hasWritten"]) return undefined;
   return bookmarkSoon(session).then((bookmark) =>
     bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried)
   );
@@ -293,5 +292,5 @@ function emitIn(db: Holdfast, session: Session, target: unknown): void {
   const sessions = emitter[SESSIONS] ??= new Map<Holdfast, Session>();
   sessions.set(db, session);
   emitter.emit = (...args) =>
-    db[internal.scoped]().run(sessions.get(db) ?? session, () => emit.apply(target, args));
+    db["~scoped"]().run(sessions.get(db) ?? session, () => emit.apply(target, args));
 }

@@ -10,16 +10,15 @@ import type { PgTypes } from "../postgres/types/pg-values.ts";
 import type { CustomType } from "../postgres/types/type-map.ts";
 import { delimiterOf, ELEMENT_TYPES } from "../postgres/types/type-oids.ts";
 import { PARSERS } from "./pg-rows.ts";
-import * as internal from "../../../src/internal.ts";
 
 /**
  * Returns the `types` of the first endpoint that has custom parsers, so that a value does not depend on the server
  * that answers.
  */
 export function connectorTypes(session: Session): PgTypes | undefined {
-  // This runs for each statement, and `session[internal.parts]` is slow to create.
+  // This runs for each statement, and `session["~parts"]` is slow to create.
   for (
-    const { connector: { types } } of session[internal.transferHost].owner.client.endpoints.values()
+    const { connector: { types } } of session["~transferHost"].owner.client.endpoints.values()
   ) {
     if (types === undefined) continue;
     // The casts are safe: `neon()` takes the form of `pg`, and the other connectors that of postgres.js.

@@ -5,7 +5,6 @@
  */
 
 import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
-import * as internal from "../../../src/internal.ts";
 
 /** The longest delay that `setTimeout` accepts, almost 25 days. */
 export const MAX_TIMEOUT_MS = 2_147_483_647;
@@ -30,7 +29,7 @@ export function assertClientOrSession(db: unknown): void {
 
 /** Whether it is the `tx` of `db.transaction()`, or a connection of `db.reserve()`. */
 export function isTransactionOrReserved(given: unknown): boolean {
-  return typeof given === "object" && given !== null && internal.statementOwner in given &&
+  return typeof given === "object" && given !== null && "~statementOwner" in given &&
     !("reserve" in given);
 }
 
@@ -40,9 +39,9 @@ export function isTransactionOrReserved(given: unknown): boolean {
  */
 export function sessionOf(db: Holdfast | Session): Session {
   assertClientOrSession(db);
-  return isClient(db) ? db[internal.sessionOfTools] : db;
+  return isClient(db) ? db["~sessionOfTools"] : db;
 }
 
 export function isClient(db: Holdfast | Session): db is Holdfast {
-  return internal.sessionOfTools in db;
+  return "~sessionOfTools" in db;
 }

@@ -43,7 +43,10 @@ let ofProcess: SharedStorage | undefined;
 /** Creates a storage for Node, Deno or Bun. Falls back to {@link isolateLocal} in other runtimes. */
 export function asyncLocal<T>(): AsyncLocal<T> | undefined {
   const Storage = ofNode();
-  if (Storage === undefined || typeof FinalizationRegistry !== "function") return isolateLocal();
+  if (Storage === undefined) return isolateLocal();
+  const storage = new Storage<T>();
+  // Only Node's implementation on async hooks has this field: the default before Node 24. Others cost nothing when unused.
+  if (!("kResourceStore" in storage)) return Object.assign(storage, { disable: () => {} });
   ofProcess ??= new SharedStorage(() => new Storage());
   return ofProcess.create();
 }

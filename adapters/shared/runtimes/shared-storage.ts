@@ -13,7 +13,7 @@ type Values = ReadonlyMap<symbol, unknown>;
 
 export class SharedStorage {
   readonly #createStorage: () => AsyncLocal<Values>;
-  /** Exists while a key is enabled. A disabled one is not used again, because runtimes differ in what `run` does then. */
+  /** Exists while a key is enabled. A disabled one is not used again, because its old values would return. */
   #storage: AsyncLocal<Values> | undefined;
   readonly #enabled = new Set<symbol>();
   /** Disables the key of an owner that was garbage-collected. */

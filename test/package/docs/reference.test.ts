@@ -22,7 +22,7 @@ describe("docs/api.md", () => {
     { variable: "connection", type: ReservedConnection },
   ])("has a heading for exactly the named members of $variable", ({ variable, type }) => {
     const names = Object.getOwnPropertyNames(type.prototype).filter((name) =>
-      name !== "constructor"
+      name !== "constructor" && !name.startsWith("~")
     );
     const headings = api.match(new RegExp(`(?<=^### ${variable}\\.)\\w+$`, "gm"));
     expect(headings?.toSorted()).toEqual(names.toSorted());

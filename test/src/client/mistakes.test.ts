@@ -76,7 +76,7 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
         const prototype = Object.getPrototypeOf(on);
         for (const name of Object.getOwnPropertyNames(prototype)) {
           const method = Reflect.getOwnPropertyDescriptor(prototype, name)?.value;
-          if (!method || name === "sql" || name === "constructor") continue;
+          if (!method || name === "sql" || name === "constructor" || name.startsWith("~")) continue;
           for (const other of [undefined, { [name]: method }]) {
             await expect(async () => await method.call(other, {})).rejects.toThrow(
               "Write db.query(…)",

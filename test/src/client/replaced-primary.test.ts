@@ -6,7 +6,6 @@ import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type EndpointStats, type Holdfast, type Stats } from "../../../mod.ts";
 import { type ClusterNode, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
-import * as internal from "../../../src/internal.ts";
 
 const missing = whyNoCluster();
 
@@ -29,7 +28,7 @@ test.skipIf(missing)(
       });
     async function ofNewClient(): Promise<Stats> {
       await using fresh = open();
-      await fresh[internal.checkHealth]("statistics", () => {});
+      await fresh["~checkHealth"]("statistics", () => {});
       return fresh.stats();
     }
     await using db = open();

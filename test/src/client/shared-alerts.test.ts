@@ -6,7 +6,6 @@ import type { Alert, AlertRule, Holdfast } from "../../../mod.ts";
 import { digest } from "../../../src/model/digest.ts";
 import { sinkNames } from "../../../src/sharing/rules/identity/sink-name.ts";
 import { sharedStage } from "../../support/stage/shared.ts";
-import * as internal from "../../../src/internal.ts";
 
 function fleet(background = true) {
   const stage = sharedStage({ background });
@@ -25,7 +24,7 @@ function fleet(background = true) {
     /** What a new client shows an operator. */
     async shown(alerts: object = {}) {
       const db = stage.isolate({ alerts });
-      await stage.clock.runUntil(db[internal.checkHealth]("statistics", () => {}));
+      await stage.clock.runUntil(db["~checkHealth"]("statistics", () => {}));
       const { firing } = db.stats().alerts;
       await stage.clock.runUntil(db.close());
       return firing;
@@ -102,7 +101,7 @@ test("an isolate that no longer checks its rules drops an alert that has ended",
   expect(db.stats().alerts.firing).toEqual(["mine"]);
   f.b.vitals = () => ({ lagMs: 0 });
   await f.clock.advance(30_000);
-  await f.clock.runUntil(db[internal.checkHealth]("statistics", () => {}));
+  await f.clock.runUntil(db["~checkHealth"]("statistics", () => {}));
   expect(db.stats().alerts.firing).toEqual([]);
 });
 

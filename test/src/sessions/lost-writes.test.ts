@@ -7,7 +7,6 @@ import { stateOfWrites } from "../../../src/sessions/rules/lost-writes.ts";
 import { followTopology } from "../../../src/topology/replication-positions.ts";
 import { errorOf, stage } from "../../support/stage/mod.ts";
 import { placed, servedBy } from "../../support/stage/positions.ts";
-import * as internal from "../../../src/internal.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -144,7 +143,7 @@ describe.each([
     s.stream.seen.clear();
     s.a.generation = 1;
     for (const one of servers) one.system = system;
-    adopt(before.session[internal.parts].scope.client, system);
+    adopt(before.session["~parts"].scope.client, system);
     return { s, ...before };
   }
 

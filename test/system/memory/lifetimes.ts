@@ -9,8 +9,7 @@ import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
-import { type Holdfast, lazySql, sessionPerRequest } from "../../../mod.ts";
-import * as internal from "../../../src/internal.ts";
+import { type Holdfast, lazySql, sessionPerRequest, type Store } from "../../../mod.ts";
 
 export interface Urls {
   readonly primary: string;
@@ -20,13 +19,20 @@ export interface Urls {
 }
 
 /** What outlives all cases, as at the top of an application's module. */
-export function createApplication(urls: Urls) {
+interface Application {
+  readonly urls: Urls;
+  readonly store: Store;
+  readonly db: Holdfast;
+  readonly pool: Pool;
+  readonly shutdown: AbortController;
+}
+
+export function createApplication(urls: Urls): Application {
   const store = memoryStore();
   const db = connect([urls.primary, urls.replica], { readPreference: "secondaryPreferred", store });
   return { urls, store, db, pool: new Pool(db), shutdown: new AbortController() };
 }
 
-type Application = ReturnType<typeof createApplication>;
 export type Watch = <T extends object>(thing: T) => T;
 export type Case = (application: Application, watch: Watch) => Promise<unknown>;
 
@@ -49,7 +55,7 @@ function abortsSoon(watch: Watch): AbortSignal {
 
 /** Watches a client with its internal state, and gives it a listener that refers to it. */
 function watchClient(db: Holdfast, watch: Watch): Holdfast {
-  watch(db[internal.current]()[internal.parts].client);
+  watch(db["~current"]()["~parts"].client);
   db.on("*", watch(() => db));
   return watch(db);
 }
@@ -163,7 +169,7 @@ async function withEndpoint(
 ): Promise<void> {
   const id = `added${++endpoints}`, tags = { id };
   db.addEndpoint({ id, role: "replica", connector: watch(postgres(url)), tags });
-  watch(db[internal.current]()[internal.parts].client.endpoints.get(id) as object);
+  watch(db["~current"]()["~parts"].client.endpoints.get(id) as object);
   await use({ readPreference: { mode: "secondary", tags } });
   await db.removeEndpoint(id);
 }

@@ -48,11 +48,11 @@ describe.skipIf(whyNoCluster())("what has ended is collected", () => {
     });
     const ask = async (path: string) => await (await place.fetch(encodeURI(path))).json();
     const { cases, abandoned } = await ask("/names");
-    for (const name of abandoned) expect(await ask(`/abandon/${name}`), name).toBe("done");
-    for (const name of cases) {
-      expect(await ask(`/request/${name}`), name).toBe("done");
-      expect(await ask(`/object/${name}`), name).toBe("done");
-    }
+    const paths = [
+      ...abandoned.map((name: string) => `/abandon/${name}`),
+      ...cases.flatMap((name: string) => [`/request/${name}`, `/object/${name}`]),
+    ];
+    for (const path of paths) expect([path, await ask(path)]).toEqual([path, "done"]);
     await expect.poll(() => ask("/collect"), { timeout: 90_000, interval: 1_000 })
       .toEqual({ reachable: [CONTROL], running: 0, inFlight: 0 });
   }, 240_000);

@@ -9,7 +9,6 @@ import { stream } from "../../../../src/streaming/stream.ts";
 import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
 import type { ResponseLimit } from "../results/response-limit.ts";
-import * as internal from "../../../../src/internal.ts";
 
 /** The row format and the limit of a read. */
 export interface ReadOptions {
@@ -42,7 +41,7 @@ export async function readEach(
   statements: readonly StatementBody[],
   { raw = false, limit }: ReadOptions,
 ): Promise<readonly Result<unknown>[]> {
-  const { dialect, endpoints } = tx[internal.transferHost].owner.client;
+  const { dialect, endpoints } = tx["~transferHost"].owner.client;
   if (dialect === "postgres") await keepReadOnly(tx, statements[0]);
   // Only holdfast's own driver can stop the server after a number of rows. The others need a stream for that.
   const needsStream = [...endpoints.values()].some(({ connector }) => connector.streams !== true);
@@ -88,7 +87,7 @@ export async function streamRows(
 ): Promise<void> {
   let count = limit.counter([], index, executed);
   const host = {
-    ...tx[internal.transferHost],
+    ...tx["~transferHost"],
     limit: limit.at(index),
     onOpen(first: Result): void {
       count = limit.counter(first.fields, index, executed);

@@ -23,7 +23,6 @@ import { Refusal } from "../refusal.ts";
 import { QUERY, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";
 import { type Caller, hasScope } from "../access/scope.ts";
-import * as internal from "../../../../src/internal.ts";
 
 /** The maximum number of attempts of a read-only transaction, which is safe to retry. */
 const ATTEMPTS = 3;
@@ -92,7 +91,7 @@ async function readSingle(
   if (only === undefined || second !== undefined || !QUERY.test(only.statement)) return undefined;
   if (isolation !== undefined || deferrable === true) return undefined;
   const read = { reset: callsUnknown ? RESET_BEFORE_ROLLBACK : undefined, raw, limit };
-  const result = await session[internal.queryReadOnly](
+  const result = await session["~queryReadOnly"](
     only.statement,
     only.params,
     optionsOf(options),

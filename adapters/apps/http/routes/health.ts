@@ -9,7 +9,6 @@ import type { HttpApi, RouteApp } from "../http-api.ts";
 import { sharingSchema } from "../schemas/stats.ts";
 import { serve } from "../serve.ts";
 import { contextOf } from "../session-of.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const readySchema = z.object({
   status: z.enum(["ready", "not ready"]),
@@ -64,7 +63,7 @@ export function addHealth(app: RouteApp, api: HttpApi): void {
     refusals: [503],
   }, async ({ c }) => {
     const { ctx } = contextOf(c);
-    const canServe = await db[internal.checkHealth]("readiness", (work) => ctx?.waitUntil(work));
+    const canServe = await db["~checkHealth"]("readiness", (work) => ctx?.waitUntil(work));
     // Workers run no timers between requests.
     ctx?.waitUntil(db.tick());
     const { endpoints, total, disputed, sharing } = db.stats();

@@ -19,7 +19,6 @@ import { jsonResponse } from "../stream/text.ts";
 import { exchangeOf } from "../../../integrations/requests/frameworks.ts";
 import { inRequest } from "../../../integrations/requests/same-request.ts";
 import { formatOf, readParameters, withArrayTypes } from "../values/request-values.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const REFUSALS = [409, 503, 504];
 
@@ -87,7 +86,7 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
   const open = () => Promise.resolve(sessionOf(db, c, c.req.header(BOOKMARK_HEADER)));
   // The current session may be another request's.
   const session = await inRequest(db, { hasSettings: false }, exchangeOf([c]), open);
-  return session[internal.withDefaults]({ ...session[internal.defaults], isolate });
+  return session["~withDefaults"]({ ...session["~defaults"], isolate });
 }
 
 /**
@@ -97,7 +96,7 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
 async function setBookmarkHeader(c: RouteContext, session: Session): Promise<string | undefined> {
   if (c.req.header(BOOKMARK_HEADER) === undefined) return undefined;
   // The statement has already succeeded, so a failure to get the bookmark must not fail the request.
-  const bookmark = await session[internal.bookmarkIfAvailable]().catch(() => undefined);
+  const bookmark = await session["~bookmarkIfAvailable"]().catch(() => undefined);
   if (bookmark !== undefined && !c.finalized) c.header(BOOKMARK_HEADER, bookmark);
   return bookmark;
 }

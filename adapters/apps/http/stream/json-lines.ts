@@ -15,7 +15,6 @@ import type { LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
 import { type RowSource, rowSourcesOf, type SourceQuery } from "./row-source.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const TYPE = "application/x-ndjson";
 
@@ -131,7 +130,7 @@ async function pushStream(
   disconnected.addEventListener("abort", () => stop.abort());
   let out = new JsonBuffer(), rows = 0, servedBy = "", hasBegun = false;
   // Until the response has a body, only the request's signal tells of a disconnect.
-  session[internal.defaults].signal?.addEventListener("abort", () => hasBegun || stop.abort());
+  session["~defaults"].signal?.addEventListener("abort", () => hasBegun || stop.abort());
   const onOpen = (first: Result): void => {
     out = new JsonBuffer().write(line({ fields: first.fields }));
     servedBy = first.servedBy;

@@ -13,7 +13,6 @@ import { refuseWrite } from "../read-only/refuse.ts";
 import { isNoSessionError, optionsOf, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
 import { isPlainQuery, type StatementRun } from "../results/run-statements.ts";
-import * as internal from "../../../../src/internal.ts";
 
 /** A statement of a request, and where it runs. */
 export interface SourceQuery extends StatementRun {
@@ -37,8 +36,8 @@ export function rowSourcesOf(query: SourceQuery): RowSource[] {
   const checked = hasScope(caller, "write") ? undefined : refuseWrite(statement, api.db.dialect);
   if (api.db.dialect !== "postgres" || EXPLAIN_OR_SHOW.test(statement)) return [];
   if (checked !== undefined || isPlainQuery(api, statement)) return [readSource(query, checked)];
-  const { client, reads } = session[internal.parts];
-  const { statements, queryType, intent } = session[internal.planOf](statement).classification;
+  const { client, reads } = session["~parts"];
+  const { statements, queryType, intent } = session["~planOf"](statement).classification;
   const hasRows = statements === 1 &&
     (queryType === "select" ||
       /^(?:insert|update|delete|merge)$/.test(queryType) && /\breturning\b/i.test(statement));

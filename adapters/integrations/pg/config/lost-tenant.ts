@@ -8,7 +8,6 @@
 
 import { ClosedError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";
-import * as internal from "../../../../src/internal.ts";
 import type { AsyncLocal } from "../../../../src/ports/runtime.ts";
 
 /** The error for a statement that is made now, if its tenant belongs to an earlier holdfast client. */
@@ -19,8 +18,8 @@ let tenantOwners: AsyncLocal<ReadonlyMap<string, Holdfast>> | undefined;
 
 /** @param key is equal for the holdfast clients that replace each other */
 export function guardTenant(db: Holdfast, key: string): LostTenant {
-  const { runtime } = db[internal.sessionOfTools][internal.parts].client;
-  db[internal.scoped]().aroundTenant = (work) => {
+  const { runtime } = db["~sessionOfTools"]["~parts"].client;
+  db["~scoped"]().aroundTenant = (work) => {
     tenantOwners ??= runtime.asyncLocal?.();
     if (!tenantOwners) return work();
     return tenantOwners.run(new Map(tenantOwners.getStore()).set(key, db), work);
@@ -28,7 +27,7 @@ export function guardTenant(db: Holdfast, key: string): LostTenant {
   return () => {
     const owner = tenantOwners?.getStore()?.get(key) ?? db;
     if (owner === db) return undefined;
-    const isMeant = (one: Holdfast) => one[internal.current]()[internal.defaults].withoutTenant;
+    const isMeant = (one: Holdfast) => one["~current"]()["~defaults"].withoutTenant;
     return isMeant(owner) || isMeant(db) ? undefined : new ClosedError(LOST_TENANT);
   };
 }

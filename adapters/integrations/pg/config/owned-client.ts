@@ -26,7 +26,6 @@ import {
 } from "./resolve.ts";
 import { NewClients, ServerLogin } from "./logins.ts";
 import { guardTenant, type LostTenant } from "./lost-tenant.ts";
-import * as internal from "../../../../src/internal.ts";
 
 /** The holdfast client or session through which a pool or a `pg` client sends its queries. */
 export interface Source {
@@ -41,7 +40,7 @@ export interface Source {
   readonly reach?: ((resets?: Promise<unknown>) => Promise<void>) | undefined;
 }
 
-type Owned = Required<Omit<Source, "options">>;
+type Owned = Required<Omit<Source, "options">> & { readonly db: Holdfast };
 type Shared = Owned & { users: number; readonly lostTenant: LostTenant };
 
 /** The connect timeout where `pg` has none and there is no other server to try (our choice). */
@@ -118,7 +117,7 @@ function create(current: () => Server, countClients?: () => number): Owned {
     `${host}:${port}/${database}`,
     () => ({ count: 0, hasWarned: false }),
   );
-  const { bookmarks, client } = db[internal.sessionOfTools][internal.parts];
+  const { bookmarks, client } = db["~sessionOfTools"]["~parts"];
   if (bookmarks !== undefined) bookmarks.own.shared = written;
   client.hasWarnedOfPooler = written.hasWarned;
   return {
@@ -161,7 +160,7 @@ export function toMs(value: unknown): number {
 
 /** Inside a session `db.close()` would leave the client open. */
 function close(db: Holdfast): Promise<void> {
-  const current = db[internal.scoped]();
+  const current = db["~scoped"]();
   return current.get() === undefined ? db.close() : current.run(undefined, () => db.close());
 }
 

@@ -10,7 +10,6 @@ import { type Cluster, startCluster, until, whyNoCluster } from "../../../suppor
 import { startDouble } from "./double.ts";
 import { ANSWERS } from "./proxy/answers.ts";
 import { READS, WRITES } from "./proxy/calls.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -113,7 +112,7 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
       fetch: async (url, init) => refusals.pop() ?? await fetch(url, init),
     });
     await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
-    expect(await db[internal.checkHealth]("readiness", () => {})).toBe(true);
+    expect(await db["~checkHealth"]("readiness", () => {})).toBe(true);
   });
 
   test.each(["refuses", "is silent"])(

@@ -8,7 +8,6 @@ import { askOverAny } from "../../../../src/health/probes/ask-over-any-connectio
 import { probe } from "../../../../src/health/probes/probe.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { FROM_REPLICA, valueOf } from "./ground.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const SETTING = "select current_setting('app.mode', true)";
 
@@ -191,7 +190,7 @@ describe.skipIf(whyNoCluster())("a new client", () => {
     await connected(client);
     await client.query("begin");
     logins = 0;
-    const state = (client.holdfast as Holdfast)[internal.sessionOfTools][internal.parts].client;
+    const state = (client.holdfast as Holdfast)["~sessionOfTools"]["~parts"].client;
     for (const endpoint of state.endpoints.values()) {
       expect(await probe(state.scope, endpoint)).toMatchObject({ alive: true });
       // The check of a long statement asks for its connection next.

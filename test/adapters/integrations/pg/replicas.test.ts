@@ -6,7 +6,6 @@ import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -71,7 +70,7 @@ describe.skipIf(missing)(`a pool over a primary and a replica ${missing ?? ""}`,
     const fresh = new Pool(session);
     const client = await fresh.connect();
     expect(await client.query({ text })).toMatchObject({ command: null, rowCount: null, rows: [] });
-    expect([await isOnReplica(client), session[internal.hasWritten]]).toEqual([true, false]);
+    expect([await isOnReplica(client), session["~hasWritten"]]).toEqual([true, false]);
     client.release();
     await fresh.end();
   });

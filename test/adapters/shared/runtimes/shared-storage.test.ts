@@ -47,15 +47,16 @@ test("all clients share one storage, which is disabled when the last one is clos
 });
 
 test("after close(), a tenant does not get the rows that a lazy statement has read as the login", async () => {
-  const db = counted().connect(), closed = Promise.withResolvers<void>();
+  const db = counted().connect();
+  let resume = () => {};
   const notes = lazySql(db)`select * from notes`;
   const rows = await notes;
   const late = db.withSession(async () => {
-    await closed.promise;
+    await new Promise<void>((resolve) => resume = resolve);
     return await notes;
   }, { settings: { "app.tenant": "ann" } });
   await db.close();
-  closed.resolve();
+  resume();
   await expect(late).rejects.toMatchObject({ code: "CLOSED" });
   expect(await notes).toBe(rows);
 });

@@ -27,7 +27,6 @@ import {
 import { virtualRuntime } from "../../../support/virtual.ts";
 import { startWorkerd } from "../../../system/workerd/workerd.ts";
 import { listeningSessions, record, terminate, untilNoneListens } from "./listen-recorder.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const ignore = (): void => {};
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
@@ -146,10 +145,10 @@ describe.skipIf(whyNoCluster())("db.listen()", () => {
     const tenant = new AsyncLocalStorage<string>();
     const seen = new Set<string>();
     const subscribe = (name: string) => {
-      const own = db[internal.sessionOfTools];
+      const own = db["~sessionOfTools"];
       const note = (what: string) => () =>
         seen.add(
-          `${name} ${what} ${tenant.getStore() ?? "none"} ${db[internal.sessionOfTools] === own}`,
+          `${name} ${what} ${tenant.getStore() ?? "none"} ${db["~sessionOfTools"] === own}`,
         );
       return db.listen("jobs", note("payload"), {
         onListen: note("listen"),

@@ -5,7 +5,6 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { ResponseLimit } from "../../../../adapters/apps/http/results/response-limit.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Client, Server } from "./stage.ts";
-import * as internal from "../../../../src/internal.ts";
 
 const TEXT =
   "select act($1, $2) as id, repeat('x', $3::int) as text from generate_series(1, $4::int)";
@@ -37,7 +36,7 @@ function ask({ db }: Client, action: Action, id: number): Promise<unknown> {
   const limit = new ResponseLimit(LIMITS, { isReadOnly: true, ifCancelled: () => "yes" });
   const result = action === "plain read"
     ? db.query(TEXT, params)
-    : db.session()[internal.queryReadOnly](TEXT, params, { readOnly: true }, { raw: false, limit })
+    : db.session()["~queryReadOnly"](TEXT, params, { readOnly: true }, { raw: false, limit })
       .then((one): unknown => one && JSON.parse(limit.body(one).text));
   return result.catch((error: Error) => {
     const exceeds = /more (rows|bytes) than the limit/.exec(error.message)?.[1];

@@ -22,7 +22,6 @@ import { Run, type Scene } from "./run.ts";
 import type { Servers } from "./servers.ts";
 import type { Subject } from "./subject.ts";
 import { Comparer, Recorder } from "./witness.ts";
-import * as internal from "../../../../src/internal.ts";
 
 export interface Verdict {
   /** Those that docs/move-over.md does not allow. */
@@ -146,7 +145,7 @@ function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Progra
     resets: false,
     // Inside the session that the pool has otherwise, so that each reads what the other wrote.
     as: (tenant, work) =>
-      db[internal.scoped]().run(db[internal.sessionOfTools], () => db.withSession(work, tenant)),
+      db["~scoped"]().run(db["~sessionOfTools"], () => db.withSession(work, tenant)),
     onClose: () => db.close(),
   });
 }

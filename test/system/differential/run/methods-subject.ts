@@ -13,7 +13,6 @@ import type {
 import type { Program } from "../program.ts";
 import { LIMITS } from "./operator.ts";
 import type { Answer, Queryable, Subject, Transaction } from "./subject.ts";
-import * as internal from "../../../../src/internal.ts";
 
 /** `inSession`: the calls have to see each other's writes on a replica. */
 export function methodsSubject(holdfast: Holdfast, program: Program, inSession: boolean): Subject {
@@ -56,7 +55,7 @@ export function methodsSubject(holdfast: Holdfast, program: Program, inSession: 
     async as(tenant, work) {
       const inside = () => holdfast.withSession(work, tenant);
       db = holdfast;
-      await (outer === undefined ? inside() : holdfast[internal.scoped]().run(outer, inside));
+      await (outer === undefined ? inside() : holdfast["~scoped"]().run(outer, inside));
       db = outer ?? holdfast;
     },
     async close() {

@@ -7,14 +7,13 @@ import {
   type ScriptedConnector,
 } from "../../../../adapters/connectors/scripted/mod.ts";
 import { type ClientOptions, connect } from "../../../../adapters/connectors/postgres/connect.ts";
-import { Holdfast } from "../../../../src/holdfast.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../../../src/options/types.ts";
 import type { ConnectOptions, Connector, RunOptions } from "../../../../src/ports/connector.ts";
 import type { Store } from "../../../../src/ports/store.ts";
 import { Server } from "../../../support/stage/failover.ts";
 import { startStore, type StoreName } from "./stores.ts";
 import type { World } from "./world.ts";
-import * as internal from "../../../../src/internal.ts";
 
 export const REGIONS = 10;
 const LATENCY_MS = 5;
@@ -52,7 +51,7 @@ export class Deployment {
     for (let more = 1; more < plan.replicas; more++) this.#addServer("replica");
     this.#unreachable = scripted({ clock: world.clock, latencyMs: LATENCY_MS });
     this.#unreachable.condition = "silent";
-    const options = (): HoldfastOptions => this.client()[internal.options];
+    const options = (): HoldfastOptions => this.client()["~options"];
     this.#store = startStore(world, plan.store, options);
   }
 

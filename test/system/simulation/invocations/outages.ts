@@ -4,7 +4,6 @@ import type { Alert, Holdfast, Stats } from "../../../../mod.ts";
 import { Deployment, REGIONS } from "./deployment.ts";
 import type { StoreName } from "./stores.ts";
 import { World } from "./world.ts";
-import * as internal from "../../../../src/internal.ts";
 
 export interface Outages {
   readonly store: StoreName;
@@ -61,7 +60,7 @@ export async function playOutages(plan: Outages, seed: number): Promise<Operator
   let stats: Stats | undefined;
   world.invoke(0, async ({ waitUntil }) => {
     const db = deployment.client();
-    await db[internal.checkHealth]("statistics", waitUntil);
+    await db["~checkHealth"]("statistics", waitUntil);
     stats = db.stats();
   });
   await world.runUntil(world.agenda.now + 10_000);

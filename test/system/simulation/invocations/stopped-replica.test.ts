@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import type { Alert, Holdfast } from "../../../../mod.ts";
 import { Deployment } from "./deployment.ts";
 import { World } from "./world.ts";
-import * as internal from "../../../../src/internal.ts";
 
 test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
   "new clients leave a stopped replica, show and send its alert, and return, with the store %s",
@@ -49,7 +48,7 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
       lastOf(clients, async (db) => (await db.query("select 1")).servedBy);
     const status = (clients: number) =>
       lastOf(clients, async (db, keep) => {
-        await db[internal.checkHealth]("statistics", keep);
+        await db["~checkHealth"]("statistics", keep);
         const { alerts, endpoints } = db.stats();
         return [alerts.firing, endpoints[1]?.replicationStopped];
       });

@@ -1,9 +1,8 @@
 /** A warm client, and new ones for one request each, as processes or as isolates of a Worker. */
 
 import { connect } from "../../../../adapters/connectors/postgres/connect.ts";
-import { Holdfast } from "../../../../src/holdfast.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { HoldfastEvent } from "../../../../src/model/event.ts";
-import type { HoldfastOptions } from "../../../../src/options/types.ts";
 import type { Connector } from "../../../../src/ports/connector.ts";
 import type { Store } from "../../../../src/ports/store.ts";
 import { startStore } from "../invocations/stores.ts";
@@ -12,7 +11,6 @@ import type { Cluster } from "./cluster.ts";
 import { listen } from "./connector.ts";
 import type { History } from "./history.ts";
 import { KV_AGE_MS, staleKvNamespace } from "./stale-kv.ts";
-import * as internal from "../../../../src/internal.ts";
 
 export type Trace = (who: string, what: unknown) => void;
 export type Handler<T> = (db: Holdfast, ctx: Invocation) => Promise<T>;
@@ -39,7 +37,7 @@ export class Clients {
     this.#store = startStore(
       world,
       store,
-      () => this.#create("coordinator")[internal.options],
+      () => this.#create("coordinator")["~options"],
       staleKvNamespace(world),
     );
     this.warm = this.#create("warm");

@@ -5,7 +5,6 @@ import type { Stats } from "../../../../src/client/stats-types.ts";
 import { HoldfastError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { Handler } from "./clients.ts";
-import * as internal from "../../../../src/internal.ts";
 
 export interface Outcome {
   /** The server's id, or the error's code. */
@@ -66,7 +65,7 @@ export function failover(from: string, to: string): Handler<Outcome> {
 
 /** As `GET /stats` gathers it. */
 export const freshStatus: Handler<Status> = async (db, ctx) => {
-  await db[internal.checkHealth]("statistics", ctx.waitUntil);
+  await db["~checkHealth"]("statistics", ctx.waitUntil);
   return statusOf(db.stats());
 };
 

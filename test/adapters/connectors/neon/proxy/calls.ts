@@ -6,7 +6,6 @@ import { drizzle } from "../../../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../../../adapters/integrations/pg/mod.ts";
 import type { Holdfast } from "../../../../../mod.ts";
-import * as internal from "../../../../../src/internal.ts";
 
 type Calls = Readonly<Record<string, (db: Holdfast, given: Given) => Promise<unknown>>>;
 
@@ -23,7 +22,7 @@ export const READS: Calls = {
     for await (const row of db.stream("select 1 as n")) assert.equal(row.n, 1);
   },
   listen: (db) => db.listen("news", () => {}),
-  ready: async (db) => assert.ok(await db[internal.checkHealth]("readiness", () => {})),
+  ready: async (db) => assert.ok(await db["~checkHealth"]("readiness", () => {})),
 };
 
 export const WRITES: Calls = {
