@@ -139,7 +139,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     packages: ["node:"],
   },
   "adapters/apps/http/": {
-    imports: ["src/streaming/stream.ts"],
+    imports: ["src/pool/session-reset/", "src/streaming/stream.ts"],
     packages: ["hono", "@hono/zod-openapi"],
   },
   "adapters/apps/http/session-reset/": {

@@ -219,7 +219,7 @@ export interface AdmissionTicket {
   readonly at: number;
 }
 
-/** As `send`, but nothing of the call stays in the database session (`adapters/apps/http/session-reset/`). */
+/** As `send`, with what keeps the call's state from staying in the database session (`pool/session-reset/`). */
 export type Isolate = (
   connection: Connection,
   request: RunRequest,

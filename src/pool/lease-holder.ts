@@ -8,13 +8,15 @@
 
 import { type Bound, succeeds } from "../async/wait.ts";
 import type { CloseReason } from "../model/connection-event.ts";
+import type { Answer } from "../model/result.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { Clock, Timer } from "../ports/runtime.ts";
-import { clearSession } from "./clear-session.ts";
+import { clearSession } from "./session-reset/clear-session.ts";
+import type { Reading, SessionReadings } from "./session-reset/session-readings.ts";
 import type { Lease } from "./lease.ts";
 import type { Pool } from "./pool.ts";
-import { sendText } from "./send.ts";
+import { type RunRequest, send, sendText } from "./send.ts";
 
 /** Holds at most one connection at a time. */
 export abstract class LeaseHolder {
@@ -26,6 +28,8 @@ export abstract class LeaseHolder {
   /** A SET may be among that. */
   protected mayHaveSet = false;
   protected readonly clock: Clock;
+  /** Behind a pooler, from the first request on. A failed attempt may take the lease, so the pool's readings are kept too. */
+  #read: { readonly by: SessionReadings; readonly reading: Reading } | undefined;
   /** One timer that re-reads `#idleUntil` when it fires: a new timer for each statement would cost more than that. */
   #idleTimer: Timer | undefined;
   #idleUntil = Infinity;
@@ -40,6 +44,20 @@ export abstract class LeaseHolder {
 
   get connection(): Connection | undefined {
     return this.lease?.connection;
+  }
+
+  /** Whether the server session is known to belong to the connection. */
+  protected get keepsSession(): boolean {
+    return false;
+  }
+
+  /** As `send`, for a holder that may call `reset`. Behind a pooler, the session is read before its first request. */
+  protected sendBeforeReset(connection: Connection, request: RunRequest): Promise<Answer> {
+    if (this.#read && connection.inTransaction !== true) this.#read.reading.isComplete = false;
+    if (this.#read || !connection.mayHaveConnectQuery) return send(connection, request);
+    const { readings } = this.pool, reading: Reading = { found: undefined, isComplete: false };
+    this.#read = { by: readings, reading };
+    return readings.sendFirst(connection, request, reading, this.needsReset);
   }
 
   /** Calls `onEnd` if the connection is lost before `setBusy`, or is still idle at the time `until`. */
@@ -69,17 +87,25 @@ export abstract class LeaseHolder {
 
   /** Rolls back an open transaction, clears the session, and returns the connection to the pool; or closes it. Never rejects. */
   protected async reset(dialect: Dialect, bound: Bound, isOpen = false): Promise<void> {
-    const { isTainted, needsReset, mayHaveSet } = this;
+    const { isTainted, needsReset, mayHaveSet } = this, read = this.#read;
+    const keepsSession = read !== undefined && this.keepsSession;
+    // The reading counts until the session is cleared.
+    this.#read = undefined;
     const lease = this.detach();
-    if (!lease) return;
-    const { pool } = this, { connection } = lease, { sharesLocks } = pool;
-    const rollBack = () => sendText(connection, "rollback");
-    if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
-      return pool.destroy(lease, "transaction lost");
+    try {
+      if (!lease) return;
+      const { pool } = this, { connection } = lease;
+      const rollBack = () => sendText(connection, "rollback");
+      if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
+        return pool.destroy(lease, "transaction lost");
+      }
+      const use = { mayHaveSet, keepsSession, reading: read?.reading };
+      const isFit = !isTainted && connection.usable &&
+        (!needsReset || await clearSession(connection, pool, dialect, bound, use));
+      pool.release(lease, isFit, this.clock.now());
+    } finally {
+      read?.by.end(read.reading);
     }
-    const isFit = !isTainted && connection.usable &&
-      (!needsReset || await clearSession(connection, dialect, bound, { mayHaveSet, sharesLocks }));
-    pool.release(lease, isFit, this.clock.now());
   }
 
   /** Closes the connection at once: what was not committed on it is undone. */
@@ -93,6 +119,8 @@ export abstract class LeaseHolder {
     const { lease } = this;
     this.setBusy();
     this.#idleTimer?.cancel();
+    this.#read?.by.end(this.#read.reading);
+    this.#read = undefined;
     this.lease = undefined;
     this.#idleTimer = undefined;
     this.isTainted = false;

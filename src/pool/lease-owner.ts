@@ -7,7 +7,8 @@
 
 import type { Bound } from "../async/wait.ts";
 import type { CloseReason } from "../model/connection-event.ts";
-import { clearSession } from "./clear-session.ts";
+import { clearSession } from "./session-reset/clear-session.ts";
+import type { Reading } from "./session-reset/session-readings.ts";
 import { heldBy, type Lease, type Owner, type Waiter } from "./lease.ts";
 import type { Pool } from "./pool.ts";
 
@@ -21,8 +22,12 @@ export interface OwnWaiter extends Waiter {
 /** Owns at most one connection at a time. */
 export abstract class LeaseOwner implements Owner {
   abstract readonly isPrivate: boolean;
+  /** `kept`: the server session is known to belong to the connection. */
+  abstract readonly lending: string | undefined;
   lease: Lease | undefined;
   protected pool: Pool | undefined;
+  /** Behind a pooler, from the first statement on. */
+  #reading: Reading | undefined;
   #signal: AbortSignal | undefined;
   readonly #listener = { abort(): void {} };
   readonly #waiting: (() => void)[] = [];
@@ -78,7 +83,21 @@ export abstract class LeaseOwner implements Owner {
     lease.owner = this;
   }
 
+  /**
+   * Called before each statement. Reads a pooler's server session before the first, if it belongs to the connection.
+   * Otherwise the owner has to close a connection on which a setting may have changed.
+   */
+  protected readSession(lease: Lease): Promise<void> | undefined {
+    const { connection, isViaPooler } = lease;
+    if (!isViaPooler || lease !== this.lease || this.#reading) return undefined;
+    this.#reading = { found: undefined, isComplete: true };
+    if (!connection.mayHaveConnectQuery || this.lending !== "kept") return undefined;
+    return this.pool?.readings.read(connection, this.#reading);
+  }
+
   protected disown(): void {
+    if (this.#reading) this.pool?.readings.end(this.#reading);
+    this.#reading = undefined;
     if (this.lease) this.lease.owner = undefined;
     if (this.#signal) this.pool?.abortListeners.delete(this.#signal, this.#listener);
     this.lease = undefined;
@@ -102,6 +121,8 @@ export abstract class LeaseOwner implements Owner {
     bound: Bound,
   ): Promise<void> {
     const pool = this.pool as Pool, lease = this.lease as Lease, { permits, clock } = pool;
+    const keepsSession = this.lending === "kept";
+    const reading = keepsSession ? this.#reading : undefined;
     this.disown();
     let isFit = how === "reuse";
     if (how === "reset" || how === "discard") {
@@ -109,10 +130,8 @@ export abstract class LeaseOwner implements Owner {
       permits.inUse--;
       permits.checking++;
       lease.state = "checking";
-      isFit = await clearSession(lease.connection, "postgres", bound, {
-        mayHaveSet: how === "discard",
-        sharesLocks: pool.sharesLocks,
-      });
+      const use = { mayHaveSet: how === "discard", keepsSession, reading };
+      isFit = await clearSession(lease.connection, pool, "postgres", bound, use);
       lease.state = "inUse";
       permits.checking--;
       permits.inUse++;

@@ -10,7 +10,7 @@ import { isCold } from "./rules/permits.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Answer, Row } from "../model/result.ts";
+import type { Answer } from "../model/result.ts";
 import type { Connection, RunOptions } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
 import type { Lease, Waiter } from "./lease.ts";
@@ -25,7 +25,7 @@ import {
 import { cancelAll, type CancelSet, withTimeout } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
-import { type RunRequest, send, statementRequest } from "./send.ts";
+import { type RunRequest, statementRequest } from "./send.ts";
 import { LeaseHolder } from "./lease-holder.ts";
 
 /** The parts of a pool proxy that its clients use. */
@@ -140,7 +140,7 @@ export class PoolProxyClient extends LeaseHolder {
   async #runOn(connection: Connection, request: RunRequest): Promise<Answer> {
     const { pool } = this;
     try {
-      const answer = await send<Row>(connection, request);
+      const answer = await this.sendBeforeReset(connection, request);
       this.#afterStatement(connection);
       return answer;
     } catch (thrown) {

@@ -43,6 +43,7 @@ import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
+import { SessionReadings } from "./session-reset/session-readings.ts";
 import type { PoolParts } from "./pool-parts.ts";
 
 /** The connection pool of one endpoint. */
@@ -52,6 +53,7 @@ export class Pool implements PoolParts {
   generation = 0;
   /** Clients hold advisory locks on the sessions of a transaction pooler, so a reset must not release them. */
   sharesLocks = false;
+  readonly readings: SessionReadings = new SessionReadings();
   readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
   readonly outsideRequest: PoolEnvironment["outsideRequest"];

@@ -311,10 +311,7 @@ export interface Connection {
    * end a transaction. Absent: the connector cannot check this.
    */
   rehearse?(known?: Inspection): Promise<{ readonly writable: boolean }>;
-  /**
-   * Asks the server for its load and lag. The query bypasses any query cache. Absent: the connector cannot do
-   * this.
-   */
+  /** Asks the server for its load and lag. The query bypasses any query cache. Absent: the connector cannot do this. */
   measure?(known?: Inspection): Promise<Vitals>;
   /**
    * Asks the server for its replication position. With `reach`, a replica answers once it has reached that
@@ -331,6 +328,8 @@ export interface Connection {
   readonly sentToProxy?: "nothing" | "description" | "statement" | undefined;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
+  /** @internal Whether a pooler may have given the server session a role or settings, which RESET ALL would remove. */
+  readonly mayHaveConnectQuery?: boolean;
   /** @internal Whether it can keep a pooler's server session across transactions. An error then closes it. */
   readonly holdsSession?: boolean;
   /** @internal The value that the server last reported for a setting that poolers track too. `name` is in lower case. */

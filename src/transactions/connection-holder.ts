@@ -13,8 +13,9 @@
 import type { Call, InsideCall } from "../call/prepare-operation.ts";
 import { query } from "../call/query.ts";
 import type { Break } from "../call/retry/crashes.ts";
-import type { Operation, PinnedConnection } from "../call/state.ts";
+import type { Isolate, Operation, PinnedConnection } from "../call/state.ts";
 import { UsageError } from "../errors.ts";
+import { knownLending } from "../health/detect-pooler.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { declaredId } from "../model/endpoint.ts";
 import type { Result } from "../model/result.ts";
@@ -56,13 +57,16 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   begin: QueuedStatement | undefined;
   /** Why the open transaction has failed without the server's knowledge (`refused-statement.ts`). */
   refused: { readonly error: unknown } | undefined;
+  readonly #resets: boolean;
 
-  constructor(scope: SessionScope, terms: Terms, needsPrimary: boolean) {
+  /** @param resets whether it gives its connection back by `reset` */
+  constructor(scope: SessionScope, terms: Terms, needsPrimary: boolean, resets = false) {
     super(scope.client.runtime.clock);
     this.scope = scope;
     this.client = scope.client;
     this.terms = terms;
     this.needsPrimary = needsPrimary;
+    this.#resets = resets;
   }
 
   /** Whether a transaction is open, and has not failed. */
@@ -84,6 +88,11 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
 
   protected get pool(): Pool {
     return this.scope.poolOf(this.endpoint as HealthEndpoint);
+  }
+
+  protected override get keepsSession(): boolean {
+    const { endpoint, connection } = this;
+    return !!endpoint && !!connection && knownLending(endpoint, connection) === "kept";
   }
 
   get endpointId(): string | undefined {
@@ -152,11 +161,15 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
       idempotent: statement.idempotent !== false,
       mayCommit: statement.mayCommit === true,
       trace: statement.trace,
-      isolate: terms.isolate,
+      isolate: this.#resets && this.lease?.isViaPooler ? this.#sendBeforeReset() : terms.isolate,
       hasIdempotencyKey: terms.hasIdempotencyKey === true,
       pinnedConnection: this,
       batch: undefined,
     };
+  }
+
+  #sendBeforeReset(): Isolate {
+    return (connection, request) => this.sendBeforeReset(connection, request);
   }
 
   /** Begins the statement's trace, unless it has one. `endStatement` has to follow. */

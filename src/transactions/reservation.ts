@@ -113,7 +113,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #movable: MovableTransaction | undefined;
 
   constructor(scope: SessionScope, terms: ReserveTerms) {
-    super(scope, terms, terms.onPrimary);
+    super(scope, terms, terms.onPrimary, terms.native === undefined);
     this.writes = terms.writes;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
   }

@@ -179,6 +179,10 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     return this.#prepared.size === 0 && !this.#parts.isHyperdrive;
   }
 
+  get mayHaveConnectQuery(): boolean {
+    return this.isPooled && !this.#parts.isHyperdrive;
+  }
+
   /** The login includes a query, and postgres.js does not tell when it only describes a statement. */
   get sentToProxy(): Connection["sentToProxy"] {
     return this.#parts.isHyperdrive ? "statement" : undefined;

@@ -280,8 +280,8 @@ export class OwnConnection extends LeaseOwner {
       const isTaken = takes === "primary" ? this.#sent && !this.state.isPresent : takes;
       if (isTaken && lease !== this.lease) this.take(endpoint, lease);
     }
-    const loss = this.possibleLoss;
-    return loss && connection.usable ? this.#confirmNoLoss(loss, lease) : undefined;
+    const loss = connection.usable && this.possibleLoss;
+    return loss ? this.#confirmNoLoss(loss, lease) : this.readSession(lease);
   };
 
   /** Called after each statement. Even after a success the connection may be gone, if it closed right behind the result. */

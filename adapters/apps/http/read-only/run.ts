@@ -18,7 +18,7 @@ import {
 } from "../../../../mod.ts";
 import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { HttpApi } from "../http-api.ts";
-import { RESET_BEFORE_ROLLBACK } from "../session-reset/text.ts";
+import { RESET_BEFORE_ROLLBACK } from "../../../../src/pool/session-reset/text.ts";
 import { Refusal } from "../refusal.ts";
 import { QUERY, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";

@@ -16,11 +16,14 @@ import type { Connection, Step, StepsOutcome } from "../../../../src/ports/conne
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { inBlocks, inScript } from "./script.ts";
 import { PoolerSession } from "./pooler-session.ts";
-import { BEGIN, COMMIT, own, QUERY, runAll } from "./steps.ts";
-import { RESET } from "./text.ts";
+import { BEGIN, COMMIT, own, QUERY, runAll } from "../../../../src/pool/session-reset/steps.ts";
+import { resetTo } from "../../../../src/pool/session-reset/text.ts";
 import { endRequest, send, statementRequest } from "../../../../src/pool/send.ts";
 
 export type { Isolate };
+
+/** For a connection to the server itself. */
+const RESET = resetTo();
 
 /** Deferred triggers need the caller's settings, and may leave state themselves. */
 const RUN_TRIGGERS = own("set constraints all immediate");

@@ -16,15 +16,12 @@ import {
   checkBeforeScript,
   checkSettings,
   isFailureOf,
+  isUnsupported,
   OTHER_SETTINGS_FOUND,
   READ_SETTINGS,
-  restoreSettings,
-} from "./found-settings.ts";
-import { own, ownScript, QUERY, runAll } from "./steps.ts";
-import { RESET_BEFORE_ROLLBACK, resetWith } from "./text.ts";
-
-/** The check takes a snapshot, which SET TRANSACTION and LOCK have to precede. */
-const DROP_SNAPSHOT = own("commit and chain");
+} from "../../../../src/pool/session-reset/found-settings.ts";
+import { afterBegin, own, ownScript, runAll } from "../../../../src/pool/session-reset/steps.ts";
+import { RESET_BEFORE_ROLLBACK, resetTo } from "../../../../src/pool/session-reset/text.ts";
 
 /** The server session that a connection to a pooler has at present. */
 export class PoolerSession {
@@ -47,8 +44,7 @@ export class PoolerSession {
       await session.#readAfter("do 'begin end'");
       return session;
     } catch (failure) {
-      // The classes "feature not supported" and "syntax error or access rule violation".
-      if (/^(?:0A|42)/.test((failure as Failure).code ?? "")) return undefined;
+      if (isUnsupported(failure as Failure)) return undefined;
       throw failure;
     }
   }
@@ -72,8 +68,7 @@ export class PoolerSession {
     const [begin, ...rest] = stepsOf() as [Step, ...Step[]];
     const opening = [
       isRepeated ? ownScript(`rollback; ${begin.text}`) : begin,
-      own(checkSettings(this.#found)),
-      ...QUERY.test(rest[0]?.text ?? "") ? [] : [DROP_SNAPSHOT],
+      ...afterBegin(own(checkSettings(this.#found)), rest),
     ];
     const { answers, failure } = await runAll(connection, [...opening, ...rest]);
     this.#mayHaveChanged = answers.length >= opening.length;
@@ -131,7 +126,7 @@ export class PoolerSession {
   async #readAfter(commands: string): Promise<void> {
     const { rows } = await sendText<RawRow>(this.connection, `${commands}; ${READ_SETTINGS}`, RAW);
     this.#found = String(rows[0]?.[0]);
-    this.reset = own(resetWith(restoreSettings(this.#found)));
+    this.reset = own(resetTo(`'${this.#found}'`));
   }
 }
 

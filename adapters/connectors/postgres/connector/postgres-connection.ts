@@ -150,6 +150,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return this.#pipeline.status.pipelining === "split";
   }
 
+  get mayHaveConnectQuery(): boolean {
+    return this.#pipeline.status.isPooled && !this.clearsByDiscard && !this.#sender.isHyperdrive;
+  }
+
   get holdsSession(): boolean {
     const { isPgBouncer, isSequential } = this.#pipeline.status;
     return isPgBouncer && !isSequential && !this.#sender.isHyperdrive;

@@ -4,7 +4,7 @@ import pg from "pg";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
-import { OTHER_SETTINGS_FOUND } from "../../../../adapters/apps/http/session-reset/found-settings.ts";
+import { OTHER_SETTINGS_FOUND } from "../../../../src/pool/session-reset/found-settings.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../../support/cluster/pooler.ts";
 import { SUPERUSER } from "../../../support/cluster/roles.ts";

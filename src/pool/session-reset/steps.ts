@@ -4,15 +4,15 @@
  * @module
  */
 
-import type { Failure } from "../../../../src/model/failure.ts";
-import type { Answer } from "../../../../src/model/result.ts";
-import { type RunRequest, send } from "../../../../src/pool/send.ts";
+import type { Failure } from "../../model/failure.ts";
+import type { Answer } from "../../model/result.ts";
+import { type RunRequest, send } from "../send.ts";
 import type {
   Connection,
   RunOptions,
   Step,
   StepsOutcome,
-} from "../../../../src/ports/connector.ts";
+} from "../../ports/connector.ts";
 
 /** Unnamed, because a caller could replace a named prepared statement. */
 const UNNAMED: RunOptions = {
@@ -27,6 +27,11 @@ export const BEGIN: Step = own("begin");
 export const COMMIT: Step = { ...own("commit"), options: { ...UNNAMED, safety: "write" } };
 
 export const QUERY: RegExp = /^\s*(?:select|with|insert|update|delete|merge)\b/i;
+
+/** The steps between a BEGIN and `rest`. `step` takes a snapshot, which SET TRANSACTION and LOCK have to precede. */
+export function afterBegin(step: Step, rest: readonly Step[]): Step[] {
+  return QUERY.test(rest[0]?.text ?? "") ? [step] : [step, own("commit and chain")];
+}
 
 /** Several statements in one request, between which a pooler keeps the session. */
 export function ownScript(text: string): Step {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Failure } from "../../../../src/model/failure.ts";
+import type { Failure } from "../../model/failure.ts";
 
 /**
  * Returns `found`: the names and values as JSON in hexadecimal. The identity comes last, because it may lack the right to
@@ -16,6 +16,18 @@ pg_catalog.json_object_agg(name, pg_catalog.current_setting(name) order by place
 from (select name, 0 as place from pg_catalog.pg_settings
 where source = 'session' and setting is distinct from reset_val and name !~ '^transaction_'
 union all values ('session_authorization', 1), ('role', 2)) as own`;
+
+/** An expression for what a reset restores: the settings that are `known` of the process that it reaches, or else the present ones. */
+export function settingsOfProcess(known: ReadonlyMap<number, string>): string {
+  const cases = Array.from(known, ([processId, found]) => `when ${processId} then '${found}' `);
+  if (cases.length === 0) return `(${READ_SETTINGS})`;
+  return `case pg_catalog.pg_backend_pid() ${cases.join("")}else (${READ_SETTINGS}) end`;
+}
+
+/** Whether the server cannot run these statements: the classes "feature not supported" and "syntax error or access rule violation". */
+export function isUnsupported(failure: Failure | undefined): boolean {
+  return /^(?:0A|42)/.test(failure?.code ?? "");
+}
 
 /** Skips a setting that the login cannot set again, such as `temp_buffers` after its first use, but never the identity. */
 export function restoreSettings(found: string): string {
@@ -28,18 +40,19 @@ if one.key in ('session_authorization', 'role') then raise; end if;
 end; end loop; end $$`;
 }
 
-function ifChanged(found: string, action: string): string {
-  return `/* holdfast: checks the session */ begin if (${READ_SETTINGS}) <> '${found}' then ${action}; end if; end`;
+function ifChanged(found: string, action: string, settings = `(${READ_SETTINGS})`): string {
+  return `/* holdfast: checks the session */ begin if ${settings} <> '${found}' then ${action}; end if; end`;
 }
 
 /** The SQLSTATE of a failed check (our choice). */
 export const OTHER_SETTINGS_FOUND = "55HF1";
 
-/** Fails if the session has other settings. */
-export function checkSettings(found: string): string {
+/** Fails if the session has other settings, unless its process is among `exempt`. */
+export function checkSettings(found: string, exempt: readonly number[] = []): string {
   const message = "holdfast: this server session has other settings, and they are read again";
   const raise = `raise '${message}' using errcode = '${OTHER_SETTINGS_FOUND}'`;
-  return `do $$ ${ifChanged(found, raise)} $$`;
+  const settings = settingsOfProcess(new Map(exempt.map((processId) => [processId, found])));
+  return `do $$ ${ifChanged(found, raise, `(${settings})`)} $$`;
 }
 
 /** No array of integers while `array_nulls` is off. */

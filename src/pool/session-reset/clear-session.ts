@@ -1,0 +1,82 @@
+/**
+ * Clears a session: removes what unknown code may have left on a connection, such as settings,
+ * temporary tables and locks. A pooler's server session gets back the role and the settings that it was found with.
+ *
+ * @module
+ */
+
+import type { Dialect } from "../../model/statement.ts";
+import type { RawRow } from "../../model/result.ts";
+import type { Connection } from "../../ports/connector.ts";
+import { type Bound, succeeds } from "../../async/wait.ts";
+import { RAW, sendText } from "../send.ts";
+import { UNLOCK_ALL } from "../../model/session-settings.ts";
+import { checkSettings, settingsOfProcess } from "./found-settings.ts";
+import type { Reading, SessionReadings } from "./session-readings.ts";
+import { CLEAR, resetTo } from "./text.ts";
+
+/** The parts of a pool that a reset depends on. */
+interface ResetPool {
+  readonly sharesLocks: boolean;
+  readonly readings: SessionReadings;
+}
+
+/** How a caller has used its connection. */
+export interface SessionUse {
+  /** Whether a SET may have run. pgpool-II sends that to every server, as it does DISCARD ALL, but a script only to the primary. */
+  readonly mayHaveSet: boolean;
+  /** Whether the server session is known to belong to the connection. */
+  readonly keepsSession: boolean;
+  /** Behind a pooler. `undefined`: the caller is known to have changed no setting. */
+  readonly reading: Reading | undefined;
+}
+
+/** Whether the connection is as good as new. Never rejects. */
+export async function clearSession(
+  connection: Connection,
+  pool: ResetPool,
+  dialect: Dialect,
+  bound: Bound,
+  use: SessionUse,
+): Promise<boolean> {
+  if (dialect !== "postgres") return false;
+  if (connection.mayHaveConnectQuery && pool.readings.isSupported) {
+    return await succeeds(() => restoreSession(connection, pool, use), bound) && connection.usable;
+  }
+  const discards = use.mayHaveSet && connection.clearsByDiscard;
+  const text = discards ? "discard all" : `${CLEAR}; ${notTransactional(pool)}`;
+  return await succeeds(() => sendText(connection, text), bound);
+}
+
+/** Prepared statements stay: the driver needs its own, and a connection on which the caller has made some is closed. */
+function notTransactional({ sharesLocks }: ResetPool): string {
+  return sharesLocks ? "discard sequences" : `${UNLOCK_ALL}; discard sequences`;
+}
+
+/** If a command fails, its block stays open, and a pooler ends the session with the connection. */
+async function restoreSession(
+  connection: Connection,
+  pool: ResetPool,
+  { keepsSession, reading }: SessionUse,
+): Promise<void> {
+  const { readings } = pool, known = readings.beginReset(reading);
+  // Nothing says what to restore. The pooler replaces a session that is left in a block, and runs its `connect_query` again.
+  if (reading && !reading.found && !pool.sharesLocks) {
+    await sendText(connection, `begin; ${CLEAR}; ${notTransactional(pool)}; commit; begin`);
+    return connection.destroy();
+  }
+  // Other settings in a session that was not read may be the caller's. The failed check then ends the session.
+  const expected = reading?.isComplete || pool.sharesLocks ? undefined : reading?.found?.settings;
+  const commands = [
+    "begin",
+    ...expected === undefined ? [] : [checkSettings(expected, [...known.keys()])],
+    // The driver follows the caller's SET, and cannot see the commands of `resetTo`.
+    ...keepsSession && reading?.found ? [CLEAR] : [],
+    resetTo(settingsOfProcess(known), ""),
+    notTransactional(pool),
+    "commit",
+    "select pg_catalog.pg_backend_pid()",
+  ];
+  const { rows } = await sendText<RawRow>(connection, commands.join("; "), RAW);
+  readings.noteReset(reading?.found, Number(rows[0]?.[0]));
+}

@@ -1,0 +1,231 @@
+/** Whatever resets a session behind PgBouncer leaves it with the role and the settings of `connect_query`. */
+
+import { Kysely, sql } from "kysely";
+import pg from "pg";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { copyTo } from "../../../adapters/integrations/copy/mod.ts";
+import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { Pool } from "../../../adapters/integrations/pg/mod.ts";
+import { createHoldfast, type Holdfast } from "../../../mod.ts";
+import * as internal from "../../../src/internal.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { startPooler, whyNoPooler } from "../../support/cluster/pooler.ts";
+import { until } from "../../support/cluster/wait.ts";
+
+const SCHEMA = `
+create function tax() returns int language sql as 'select 1';
+create function leave() returns int language plpgsql as $$ begin
+  reset all; reset role; set work_mem = 77; set app.tenant = ann;
+  return 1;
+end $$;
+create table notes (n int);
+grant all on notes to public`;
+const CONNECT_QUERY = "set search_path = shop, public; set statement_timeout = 54321; set role web";
+const STATE = `select current_user, current_setting('search_path') as path,
+  current_setting('statement_timeout') as timeout, current_setting('work_mem') as memory,
+  coalesce(current_setting('app.tenant', true), '') as tenant`;
+const PID = "select pg_backend_pid() as pid";
+
+function inKysely(db: Holdfast, ...texts: string[]): Promise<void> {
+  return new Kysely({ dialect: new HoldfastDialect(db) }).transaction().execute(async (tx) => {
+    for (const text of texts) await sql.raw(text).execute(tx);
+  });
+}
+
+async function inPgClient(db: Holdfast, ...texts: string[]): Promise<void> {
+  const pool = new Pool(db);
+  const client = await pool.connect();
+  for (const text of texts) await client.query(text);
+  client.release();
+  await pool.end();
+}
+
+/** Kysely does not wait for the release of its connection. */
+async function released(db: Holdfast): Promise<void> {
+  await until(() => db.stats().endpoints.every(({ pool }) => pool.inUse === 0), {
+    what: "the release",
+  });
+}
+
+type Use = (db: Holdfast, text: string) => Promise<unknown>;
+const USES: Readonly<Record<string, Use>> = {
+  "a Kysely transaction": (db, text) => inKysely(db, text),
+  "a later statement of a Kysely transaction": (db, text) =>
+    inKysely(db, "set local work_mem = 88", "insert into notes values (1)", text),
+  "a tenant's Kysely transaction": (db, text) =>
+    db.withSession(() => inKysely(db, text), { settings: { work_mem: "99" } }),
+  "a stream": (db, text) => Array.fromAsync(db.stream(text)),
+  "a COPY": (db, text) => Array.fromAsync(copyTo(db, `copy (${text}) to stdout`)),
+  "reserve()": (db, text) => db.reserve((one) => one.query(text)),
+  "a transaction by hand": (db, text) =>
+    db.reserve(async (one) => {
+      for (const each of ["begin", text, "commit"]) await one.query(each);
+    }),
+};
+
+describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 0 });
+    await cluster.primary.query(`${SCHEMA}; create role web role "${cluster.user}"`);
+  });
+  afterAll(() => cluster?.stop());
+
+  async function start(
+    { mode = "transaction", connector = postgres, size = 1, max = 1, connectQuery = CONNECT_QUERY }:
+      {
+        mode?: "session" | "transaction";
+        connector?: typeof postgres | typeof postgresJs;
+        size?: number;
+        max?: number;
+        connectQuery?: string;
+      } = {},
+  ) {
+    // DISCARD ALL would remove the settings when a client leaves.
+    const settings = { server_reset_query: "" };
+    const pooler = await startPooler(cluster, { mode, size, connectQuery, settings });
+    onTestFinished(() => pooler[Symbol.asyncDispose]());
+    const db = createHoldfast({
+      endpoints: [{
+        id: "main",
+        role: "primary",
+        connector: connector(pooler.url()),
+        ...mode === "session" && { pooler: mode },
+      }],
+      pool: { min: 0, max },
+    });
+    onTestFinished(() => db.close());
+    const other = await new pg.Client(pooler.url()).connect();
+    onTestFinished(() => other.end());
+    return { db, other, found: (await other.query(STATE)).rows };
+  }
+
+  describe.each([postgres, postgresJs])("with %o", (connector) => {
+    describe.each(["transaction", "session"] as const)("in %s mode", (mode) => {
+      const size = mode === "session" ? 4 : 1;
+      const uses = Object.entries(USES)
+        .filter(([name]) => connector === postgres || name !== "a COPY");
+
+      test.each(uses)("%s leaves the server session as it was found", async (_, use) => {
+        const { db, other, found } = await start({ mode, connector, size });
+        expect(found).toMatchObject([{ current_user: "web", timeout: "54321ms" }]);
+        const { rows: session } = await db.query(PID);
+        for (const text of ["select tax()", "select leave()"]) {
+          await use(db, text);
+          await released(db);
+          expect((await db.query(STATE)).rows, text).toEqual(found);
+          expect((await other.query(STATE)).rows, text).toEqual(found);
+        }
+        expect((await db.query(PID)).rows).toEqual(session);
+      });
+
+      test("a client of holdfast/pg keeps the role and the settings", async () => {
+        const { db, found } = await start({ mode, connector, size });
+        await inPgClient(db, "begin", "do 'begin end'", "commit", "select tax()");
+        expect((await db.query(STATE)).rows).toEqual(found);
+      });
+    });
+
+    test("in session mode, a caller's own SET lasts until the release", async () => {
+      const { db, found } = await start({ mode: "session", connector, size: 4 });
+      const sets = ["set role none", "set search_path = public", "set app.tenant = bob"];
+      await db.reserve(async (one) => {
+        for (const text of sets) await one.query(text);
+        expect((await one.query(STATE)).rows).toMatchObject([{ path: "public", tenant: "bob" }]);
+      });
+      expect((await db.query(STATE)).rows).toEqual(found);
+      await inPgClient(db, "select leave()", ...sets);
+      expect((await db.query(STATE)).rows).toEqual(found);
+    });
+  });
+
+  test("what another client has set since the last transaction stays", async () => {
+    const { db, other } = await start();
+    await inKysely(db, "select tax()");
+    await released(db);
+    await other.query(`set search_path = "it's $$ \\ %s ü", public`);
+    const { rows } = await other.query(STATE);
+    await inKysely(db, "select leave()");
+    await released(db);
+    expect((await other.query(STATE)).rows).toEqual(rows);
+  });
+
+  test("a transaction does not keep what it finds of another one that awaits its reset", async () => {
+    const { db, other, found } = await start({ max: 2 });
+    await db.reserve((one) => one.query("select tax()"));
+    const first = await db.reserve(), second = await db.reserve();
+    await first.query("select leave()");
+    await second.query("select tax()");
+    await first.release();
+    await second.release();
+    expect((await other.query(STATE)).rows).toEqual(found);
+  });
+
+  test("a reset that reaches another session copies nothing, and a later reset makes up for it", async () => {
+    const own = "(pg_backend_pid() + 100)::text";
+    const connectQuery = `select set_config($$work_mem$$, ${own}, false); set role web`;
+    const { db, other } = await start({ size: 2, max: 2, connectQuery });
+    const isOwn = `select current_user, setting = ${own} as own from pg_settings
+      where name = 'work_mem'`;
+    const untouched = [{ current_user: "web", own: true }];
+    const reserved = await db.reserve();
+    await reserved[internal.begin]("begin");
+    await reserved.query("select leave()");
+    await reserved.query("commit");
+    await other.query("begin");
+    const { rows: session } = await db.query(PID);
+    expect((await other.query(isOwn)).rows).toMatchObject([{ own: false }]);
+    await reserved.release();
+    expect((await db.query(isOwn)).rows).toEqual(untouched);
+    expect((await db.query(PID)).rows).toEqual(session);
+    // PgBouncer lends the session that was used last.
+    await other.query("commit");
+    await db.reserve((one) => one.query("select 1"));
+    expect((await other.query(isOwn)).rows).toEqual(untouched);
+  });
+
+  test("a statement that ran on a session which was not read leaves nothing there", async () => {
+    const { db, other, found } = await start({ size: 2 });
+    await db.reserve(async (one) => {
+      await one.query("select 1");
+      await other.query("begin");
+      await one.query("select leave()");
+    });
+    expect((await db.query(STATE)).rows).toEqual(found);
+  });
+
+  test("transactions that need no reset do not read the settings, and the first that does ends its session", async () => {
+    const { db, other, found } = await start();
+    await inKysely(db, "select 1");
+    await released(db);
+    const { rows: session } = await other.query(PID);
+    await inKysely(db, "select 1", "select leave()");
+    await released(db);
+    expect((await other.query(STATE)).rows).toEqual(found);
+    const { rows: next } = await other.query(PID);
+    expect(next).not.toEqual(session);
+    await inKysely(db, "select 1", "select leave()");
+    await released(db);
+    expect((await other.query(`${STATE}, pg_backend_pid() as pid`)).rows)
+      .toEqual([{ ...found[0], ...next[0] }]);
+  });
+
+  test("the reading leaves a transaction free to choose its isolation level", async () => {
+    const { db } = await start();
+    await inKysely(db, "set transaction isolation level serializable", "select tax()");
+    await inKysely(db, "lock notes", "set transaction isolation level serializable");
+  });
+
+  test("without PL/pgSQL the session is still cleared", async () => {
+    await cluster.primary.query("revoke usage on language plpgsql from public");
+    onTestFinished(async () => {
+      await cluster.primary.query("grant usage on language plpgsql to public");
+    });
+    const { db, other } = await start();
+    await inKysely(db, "select leave()");
+    await released(db);
+    expect((await other.query(STATE)).rows).toMatchObject([{ tenant: "" }]);
+  });
+});
