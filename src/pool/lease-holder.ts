@@ -57,6 +57,8 @@ export abstract class LeaseHolder {
     if (this.#read || !connection.mayHaveConnectQuery) return send(connection, request);
     const { readings } = this.pool, reading: Reading = { found: undefined, isComplete: false };
     this.#read = { by: readings, reading };
+    // A transaction would show its local settings.
+    if (connection.inTransaction === true) return send(connection, request);
     return readings.sendFirst(connection, request, reading, this.needsReset);
   }
 
@@ -99,9 +101,9 @@ export abstract class LeaseHolder {
       if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
         return pool.destroy(lease, "transaction lost");
       }
-      const use = { mayHaveSet, keepsSession, reading: read?.reading };
+      const use = { dialect, mayHaveSet, keepsSession, reading: read?.reading };
       const isFit = !isTainted && connection.usable &&
-        (!needsReset || await clearSession(connection, pool, dialect, bound, use));
+        (!needsReset || await clearSession(connection, pool, bound, use));
       pool.release(lease, isFit, this.clock.now());
     } finally {
       read?.by.end(read.reading);

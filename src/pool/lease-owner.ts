@@ -130,8 +130,12 @@ export abstract class LeaseOwner implements Owner {
       permits.inUse--;
       permits.checking++;
       lease.state = "checking";
-      const use = { mayHaveSet: how === "discard", keepsSession, reading };
-      isFit = await clearSession(lease.connection, pool, "postgres", bound, use);
+      isFit = await clearSession(lease.connection, pool, bound, {
+        dialect: "postgres",
+        mayHaveSet: how === "discard",
+        keepsSession,
+        reading,
+      });
       lease.state = "inUse";
       permits.checking--;
       permits.inUse++;

@@ -25,7 +25,7 @@ import {
 import { cancelAll, type CancelSet, withTimeout } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
-import { type RunRequest, statementRequest } from "./send.ts";
+import { type RunRequest, send, statementRequest } from "./send.ts";
 import { LeaseHolder } from "./lease-holder.ts";
 
 /** The parts of a pool proxy that its clients use. */
@@ -81,10 +81,11 @@ export class PoolProxyClient extends LeaseHolder {
       const { connection } = this.lease ?? await this.#acquire();
       // The client may have ended between the grant and now.
       this.#throwIfEnded();
-      const { leavesState, callsUnknown } = this.#proxy.classify(text);
+      const { leavesState, callsUnknown, intent } = this.#proxy.classify(text);
       this.isTainted ||= leavesState;
       this.needsReset ||= callsUnknown === true || options.clearsSession === true;
-      return await this.#runOn(connection, statementRequest(text, params, options));
+      const mayReset = this.needsReset || intent === "transaction";
+      return await this.#runOn(connection, statementRequest(text, params, options), mayReset);
     } finally {
       this.#isBusy = false;
     }
@@ -137,10 +138,11 @@ export class PoolProxyClient extends LeaseHolder {
     this.#isBusy = true;
   }
 
-  async #runOn(connection: Connection, request: RunRequest): Promise<Answer> {
+  async #runOn(connection: Connection, request: RunRequest, mayReset: boolean): Promise<Answer> {
     const { pool } = this;
     try {
-      const answer = await this.sendBeforeReset(connection, request);
+      const answer =
+        await (mayReset ? this.sendBeforeReset(connection, request) : send(connection, request));
       this.#afterStatement(connection);
       return answer;
     } catch (thrown) {

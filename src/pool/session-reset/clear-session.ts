@@ -23,6 +23,7 @@ interface ResetPool {
 
 /** How a caller has used its connection. */
 export interface SessionUse {
+  readonly dialect: Dialect;
   /** Whether a SET may have run. pgpool-II sends that to every server, as it does DISCARD ALL, but a script only to the primary. */
   readonly mayHaveSet: boolean;
   /** Whether the server session is known to belong to the connection. */
@@ -35,17 +36,21 @@ export interface SessionUse {
 export async function clearSession(
   connection: Connection,
   pool: ResetPool,
-  dialect: Dialect,
   bound: Bound,
   use: SessionUse,
 ): Promise<boolean> {
-  if (dialect !== "postgres") return false;
+  if (use.dialect !== "postgres") return false;
   if (connection.mayHaveConnectQuery && pool.readings.isSupported) {
     return await succeeds(() => restoreSession(connection, pool, use), bound) && connection.usable;
   }
-  const discards = use.mayHaveSet && connection.clearsByDiscard;
-  const text = discards ? "discard all" : `${CLEAR}; ${notTransactional(pool)}`;
+  const text = clearText(connection, pool, use.mayHaveSet);
   return await succeeds(() => sendText(connection, text), bound);
+}
+
+/** Gives every setting the default of the session. */
+function clearText(connection: Connection, pool: ResetPool, mayHaveSet: boolean): string {
+  if (mayHaveSet && connection.clearsByDiscard) return "discard all";
+  return `${CLEAR}; ${notTransactional(pool)}`;
 }
 
 /** Prepared statements stay: the driver needs its own, and a connection on which the caller has made some is closed. */
@@ -57,26 +62,29 @@ function notTransactional({ sharesLocks }: ResetPool): string {
 async function restoreSession(
   connection: Connection,
   pool: ResetPool,
-  { keepsSession, reading }: SessionUse,
+  { mayHaveSet, keepsSession, reading }: SessionUse,
 ): Promise<void> {
   const { readings } = pool, known = readings.beginReset(reading);
   // Nothing says what to restore. The pooler replaces a session that is left in a block, and runs its `connect_query` again.
   if (reading && !reading.found && !pool.sharesLocks) {
-    await sendText(connection, `begin; ${CLEAR}; ${notTransactional(pool)}; commit; begin`);
+    await sendText(connection, `begin; ${clearText(connection, pool, false)}; commit; begin`);
     return connection.destroy();
   }
   // Other settings in a session that was not read may be the caller's. The failed check then ends the session.
   const expected = reading?.isComplete || pool.sharesLocks ? undefined : reading?.found?.settings;
+  const isOwn = keepsSession && reading?.found !== undefined;
+  if (isOwn && mayHaveSet && connection.clearsByDiscard) await sendText(connection, "discard all");
   const commands = [
     "begin",
+    // The driver has followed the caller's SET, and cannot see the commands of `resetTo`.
+    ...isOwn ? [CLEAR] : [],
     ...expected === undefined ? [] : [checkSettings(expected, [...known.keys()])],
-    // The driver follows the caller's SET, and cannot see the commands of `resetTo`.
-    ...keepsSession && reading?.found ? [CLEAR] : [],
     resetTo(settingsOfProcess(known), ""),
     notTransactional(pool),
     "commit",
     "select pg_catalog.pg_backend_pid()",
   ];
   const { rows } = await sendText<RawRow>(connection, commands.join("; "), RAW);
-  readings.noteReset(reading?.found, Number(rows[0]?.[0]));
+  const reached = Number(rows[0]?.[0]);
+  if (known.has(reached)) readings.noteRestored(reached);
 }

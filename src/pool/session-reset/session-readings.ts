@@ -16,7 +16,12 @@ import { isUnsupported, READ_SETTINGS } from "./found-settings.ts";
 import { afterBegin, own, runAll } from "./steps.ts";
 
 /** The most readings that wait for a reset to reach their session (our choice). Each reset carries them all. */
-const MAX_MISSED = 32;
+const MAX_UNRESTORED = 32;
+
+/** So many callers of a new pool get a reading in any case, so that a short-lived client has one for each (our choice). */
+export const FIRST_READINGS = 10;
+/** With so many first statements that were followed by a reset, every caller gets a reading (our choice). */
+const MAX_OPENINGS = 16;
 
 const READ = `select pg_catalog.pg_backend_pid(), (${READ_SETTINGS}), ` +
   "pg_catalog.has_language_privilege('plpgsql', 'usage')";
@@ -27,23 +32,27 @@ export interface Reading {
   found: { readonly processId: number; readonly settings: string } | undefined;
   /** Whether the caller has used only that session, because all its statements were in the transaction of the reading. */
   isComplete: boolean;
+  /** The text of the caller's first statement, unless that has shown the need for a reset. */
+  opening?: string | undefined;
 }
 
 /** The readings of one pool. */
 export class SessionReadings {
   /** Whether the server can run the reading and the reset. */
   isSupported = true;
-  #hasRead = false;
-  #hasReset = false;
-  /** Here and in `#missed`, readings of one process are equal. */
+  #count = 0;
+  /** The `opening` of the callers that needed a reset later. */
+  readonly #openings = new Set<string>();
+  /** Here and in `#unrestored`, readings of one process are equal. */
   readonly #inUse = new Set<Reading>();
-  /** The settings of the sessions whose reset has reached another one, by process. */
-  readonly #missed = new Map<number, string>();
+  /** The settings of the sessions that their reset has not reached yet, by process. */
+  readonly #unrestored = new Map<number, string>();
 
   /**
    * Sends a caller's first request, after the reading. A deferred BEGIN takes it along, in the same round trip and session.
    *
-   * @param needsReset whether that is known already. If not, a pool that has never needed a reset reads only once.
+   * @param needsReset whether that is known already. If not, earlier callers with the same first statement decide, because
+   * the server takes longer for the reading than for a short transaction.
    */
   async sendFirst(
     connection: Connection,
@@ -52,7 +61,10 @@ export class SessionReadings {
     needsReset: boolean,
   ): Promise<Answer> {
     const isTransaction = request.kind === "transaction";
-    const isWanted = needsReset || this.#hasReset || !this.#hasRead;
+    const { text } = request.steps[1] ?? request.steps[0] as Step; // never empty
+    if (!needsReset) reading.opening = text;
+    const isWanted = needsReset || this.#count < FIRST_READINGS || this.#openings.has(text) ||
+      this.#openings.size === MAX_OPENINGS;
     if (isWanted && isTransaction && this.isSupported) {
       return await this.#sendWithBegin(connection, request, reading);
     }
@@ -76,18 +88,21 @@ export class SessionReadings {
     connection.positionCheck = check;
   }
 
-  /** The settings that a reset has to restore, by the process that it may reach. */
-  beginReset(reading: Reading | undefined): ReadonlyMap<number, string> {
-    this.#hasReset = true;
-    return this.#byProcess(reading ? [reading] : []);
+  /** Returns the settings that the reset after `reading` has to restore, by the process that it may reach. */
+  beginReset({ found, opening }: Partial<Reading> = {}): ReadonlyMap<number, string> {
+    if (opening !== undefined && this.#openings.size < MAX_OPENINGS) this.#openings.add(opening);
+    if (found) this.#unrestored.set(found.processId, found.settings);
+    const known = this.#byProcess([...this.#inUse]);
+    const [oldest] = this.#unrestored.keys();
+    if (oldest !== undefined && this.#unrestored.size > MAX_UNRESTORED) {
+      this.#unrestored.delete(oldest);
+    }
+    return known;
   }
 
-  /** Records the process that the reset has reached, which should have restored `found`. */
-  noteReset(found: Reading["found"], processId: number): void {
-    if (found) this.#missed.set(found.processId, found.settings);
-    this.#missed.delete(processId);
-    const [oldest] = this.#missed.keys();
-    if (oldest !== undefined && this.#missed.size > MAX_MISSED) this.#missed.delete(oldest);
+  /** Called when a reset has restored the settings of this process. */
+  noteRestored(processId: number): void {
+    this.#unrestored.delete(processId);
   }
 
   /** Called when the caller has given up its connection. */
@@ -123,7 +138,7 @@ export class SessionReadings {
   /** Returns the earlier readings that still count. Their reset may be answered before this reading is. */
   #begin(reading: Reading): readonly Reading[] {
     const earlier = [...this.#inUse];
-    this.#hasRead = true;
+    this.#count++;
     this.#inUse.add(reading);
     return earlier;
   }
@@ -137,7 +152,7 @@ export class SessionReadings {
   }
 
   #byProcess(readings: readonly Reading[]): Map<number, string> {
-    const all = new Map(this.#missed);
+    const all = new Map(this.#unrestored);
     for (const { found } of readings) if (found) all.set(found.processId, found.settings);
     return all;
   }

@@ -7,12 +7,7 @@
 import type { Failure } from "../../model/failure.ts";
 import type { Answer } from "../../model/result.ts";
 import { type RunRequest, send } from "../send.ts";
-import type {
-  Connection,
-  RunOptions,
-  Step,
-  StepsOutcome,
-} from "../../ports/connector.ts";
+import type { Connection, RunOptions, Step, StepsOutcome } from "../../ports/connector.ts";
 
 /** Unnamed, because a caller could replace a named prepared statement. */
 const UNNAMED: RunOptions = {

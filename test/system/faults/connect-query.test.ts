@@ -10,6 +10,10 @@ import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import * as internal from "../../../src/internal.ts";
+import { PoolProxy } from "../../../src/pool/pool-proxy.ts";
+import { FIRST_READINGS } from "../../../src/pool/session-reset/session-readings.ts";
+import { LIMITS } from "../../src/pool/pool-bench.ts";
+import { VirtualClock } from "../../support/virtual.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../support/cluster/pooler.ts";
 import { until } from "../../support/cluster/wait.ts";
@@ -49,6 +53,10 @@ async function released(db: Holdfast): Promise<void> {
   });
 }
 
+async function drain(source: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of source);
+}
+
 type Use = (db: Holdfast, text: string) => Promise<unknown>;
 const USES: Readonly<Record<string, Use>> = {
   "a Kysely transaction": (db, text) => inKysely(db, text),
@@ -56,8 +64,8 @@ const USES: Readonly<Record<string, Use>> = {
     inKysely(db, "set local work_mem = 88", "insert into notes values (1)", text),
   "a tenant's Kysely transaction": (db, text) =>
     db.withSession(() => inKysely(db, text), { settings: { work_mem: "99" } }),
-  "a stream": (db, text) => Array.fromAsync(db.stream(text)),
-  "a COPY": (db, text) => Array.fromAsync(copyTo(db, `copy (${text}) to stdout`)),
+  "a stream": (db, text) => drain(db.stream(text)),
+  "a COPY": (db, text) => drain(copyTo(db, `copy (${text}) to stdout`)),
   "reserve()": (db, text) => db.reserve((one) => one.query(text)),
   "a transaction by hand": (db, text) =>
     db.reserve(async (one) => {
@@ -99,7 +107,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     onTestFinished(() => db.close());
     const other = await new pg.Client(pooler.url()).connect();
     onTestFinished(() => other.end());
-    return { db, other, found: (await other.query(STATE)).rows };
+    return { db, other, url: pooler.url(), found: (await other.query(STATE)).rows };
   }
 
   describe.each([postgres, postgresJs])("with %o", (connector) => {
@@ -115,8 +123,8 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
         for (const text of ["select tax()", "select leave()"]) {
           await use(db, text);
           await released(db);
-          expect((await db.query(STATE)).rows, text).toEqual(found);
-          expect((await other.query(STATE)).rows, text).toEqual(found);
+          expect((await db.query(STATE)).rows).toEqual(found);
+          expect((await other.query(STATE)).rows).toEqual(found);
         }
         expect((await db.query(PID)).rows).toEqual(session);
       });
@@ -139,6 +147,37 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       await inPgClient(db, "select leave()", ...sets);
       expect((await db.query(STATE)).rows).toEqual(found);
     });
+  });
+
+  test("in undeclared session mode, a function's SET lasts until the release", async () => {
+    const { url, found } = await start({ mode: "session", size: 4 });
+    await using db = createHoldfast({
+      endpoints: [{ id: "main", role: "primary", connector: postgres(url) }],
+      pool: { min: 0, max: 1 },
+    });
+    await db.reserve(async (one) => {
+      for (const text of ["begin", "select leave()", "commit"]) await one.query(text);
+      expect((await one.query(STATE)).rows).toMatchObject([{ memory: "77kB", tenant: "ann" }]);
+    });
+    expect((await db.query(STATE)).rows).toEqual(found);
+  });
+
+  test("a pool proxy leaves the server session as it was found", async () => {
+    const { url, other, found } = await start();
+    const proxy = new PoolProxy(postgres(url), {
+      clock: new VirtualClock(),
+      offset: 0.5,
+      limits: { ...LIMITS, max: 1 },
+      acquireTimeoutMs: 10_000,
+      idleTransactionMs: 10_000,
+      own: { writingFunctions: [], readingFunctions: [] },
+    });
+    const client = proxy.createClient();
+    for (const texts of [["select leave()"], ["begin", "select leave()", "commit"]]) {
+      // The last statement waits for the connection, and so for its reset.
+      for (const text of [...texts, "select 1"]) await client.run(text, [], { prepare: true });
+      expect((await other.query(STATE)).rows).toEqual(found);
+    }
   });
 
   test("what another client has set since the last transaction stays", async () => {
@@ -186,6 +225,23 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     expect((await other.query(isOwn)).rows).toEqual(untouched);
   });
 
+  test("a busy pooler's sessions get their settings back", async () => {
+    const { db, url, found } = await start({ size: 3, max: 8 });
+    await Promise.all(Array.from({ length: 8 }, async () => {
+      for (let round = 0; round < 15; round++) await inKysely(db, "select leave()");
+    }));
+    await released(db);
+    for (let session = 0; session < 3; session++) {
+      await inKysely(db, "select tax()");
+      await released(db);
+      // Its open transaction leaves the other sessions to the next round.
+      const holder = await new pg.Client(url).connect();
+      onTestFinished(() => holder.end());
+      await holder.query("begin");
+      expect((await holder.query(STATE)).rows).toEqual(found);
+    }
+  });
+
   test("a statement that ran on a session which was not read leaves nothing there", async () => {
     const { db, other, found } = await start({ size: 2 });
     await db.reserve(async (one) => {
@@ -196,9 +252,9 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     expect((await db.query(STATE)).rows).toEqual(found);
   });
 
-  test("transactions that need no reset do not read the settings, and the first that does ends its session", async () => {
+  test("a transaction that needs a reset unexpectedly ends its session, and the next like it does not", async () => {
     const { db, other, found } = await start();
-    await inKysely(db, "select 1");
+    for (let n = 0; n < FIRST_READINGS; n++) await inKysely(db, "select 2", "select tax()");
     await released(db);
     const { rows: session } = await other.query(PID);
     await inKysely(db, "select 1", "select leave()");
@@ -214,8 +270,9 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
 
   test("the reading leaves a transaction free to choose its isolation level", async () => {
     const { db } = await start();
-    await inKysely(db, "set transaction isolation level serializable", "select tax()");
-    await inKysely(db, "lock notes", "set transaction isolation level serializable");
+    const serializable = "set transaction isolation level serializable";
+    await expect(inKysely(db, serializable, "select tax()")).resolves.toBeUndefined();
+    await expect(inKysely(db, "lock notes", serializable)).resolves.toBeUndefined();
   });
 
   test("without PL/pgSQL the session is still cleared", async () => {
