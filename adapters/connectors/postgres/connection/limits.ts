@@ -52,6 +52,10 @@ export const MAX_AGE_MS = 60_000;
  */
 export const MAX_POOLED = 100;
 export const MAX_POOLED_WEIGHT = 325_000;
+/** The most server memory for the prepared statements of a connection, as `sql/plan-size.ts` estimates it (our choice). */
+export const MAX_PLAN_BYTES = 16_777_216;
+/** A statement that takes more, such as a bulk insert, is evicted before the others (our choice). */
+export const LARGE_PLAN_BYTES = 65_536;
 /**
  * The capacity for described statements, in characters plus a fixed overhead per statement (`weightOf`). It holds about
  * 500 short statements (our choice).

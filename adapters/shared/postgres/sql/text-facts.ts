@@ -11,6 +11,7 @@ import type { Argument, SessionChange } from "../../../../src/statement/session/
 import { listItems } from "../../../../src/statement/list-items.ts";
 import { columnValues } from "./column-values.ts";
 import { bySetting, changesToParsing } from "./tracked-settings.ts";
+import { planBytes } from "./plan-size.ts";
 import { isPreparable } from "./preparable.ts";
 
 /** How a statement changes date output. `style`: sets `DateStyle`. `perhaps`: may set it. `zone`: sets `TimeZone`. */
@@ -34,6 +35,7 @@ export class TextFacts {
    */
   readonly #settings: readonly Argument[];
   #isPreparable: boolean | undefined;
+  #planBytes: number | undefined;
   #listItems: ReadonlyMap<number, number> | undefined;
   #columnValues: ReadonlySet<number> | undefined;
 
@@ -62,6 +64,10 @@ export class TextFacts {
 
   get isPreparable(): boolean {
     return this.#isPreparable ??= isPreparable(this.#text);
+  }
+
+  get planBytes(): number {
+    return this.#planBytes ??= planBytes(this.#text);
   }
 
   get listItems(): ReadonlyMap<number, number> {

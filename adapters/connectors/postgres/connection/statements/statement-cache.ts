@@ -9,12 +9,15 @@ import { MAX_CACHED_WEIGHT, TextCache, weightOf } from "../../../../../src/model
 import { fits, isCurrent } from "./descriptions.ts";
 import type { Statement } from "./plan.ts";
 import {
+  LARGE_PLAN_BYTES,
   MAX_DESCRIBED_WEIGHT,
   MAX_PER_TEXT,
+  MAX_PLAN_BYTES,
   MAX_POOLED,
   MAX_POOLED_WEIGHT,
   RUNS_TO_DISPLACE,
 } from "../limits.ts";
+import { COLUMN_BYTES } from "../../../../shared/postgres/sql/plan-size.ts";
 import { fillRandom } from "../../../../shared/runtimes/prerender.ts";
 
 /** The number of added statements from which `hasMany` is true (our choice). */
@@ -43,9 +46,13 @@ export class StatementCache {
   readonly #described = new TextCache<readonly Statement[]>(MAX_DESCRIBED_WEIGHT);
   /** The statements whose Parse has succeeded. An empty list means that the text's first Parse is in flight. */
   readonly #prepared = new Map<string, readonly Statement[]>();
-  /** All named statements, oldest first. Their weight estimates the memory that they use on the server. */
-  readonly #named = new Set<Statement>();
+  /** All named statements, oldest first, each with the bytes that it takes on the server. */
+  readonly #named = new Map<Statement, number>();
+  /** Those of them that take more than `LARGE_PLAN_BYTES`, oldest first. */
+  readonly #large = new Set<Statement>();
+  /** The sums of their texts' weights, and of their bytes on the server. */
   #weight = 0;
+  #bytes = 0;
 
   get preparedCount(): number {
     return this.#named.size;
@@ -68,6 +75,8 @@ export class StatementCache {
   add(statement: Statement): void {
     const { key } = statement;
     this.#added++;
+    // It may have been prepared before its columns were known.
+    if (this.#named.has(statement)) this.#countBytes(statement);
     this.#described.set(key, replaced(this.#described.get(key), statement));
     const before = this.#prepared.get(key) ?? NONE;
     if (before.length === 0 && statement.name === "") return;
@@ -76,26 +85,24 @@ export class StatementCache {
     if (statement.name !== "") this.#prepared.set(key, kept);
   }
 
-  /** Closes expired statements, and returns whether to prepare this one: there is room, or it runs often. */
+  /** Closes expired statements, and returns whether to prepare this one: there is room, it runs often, or a large one gives way. */
   admits(statement: Statement, isPooled: boolean, now: number): boolean {
     if (this.#prepared.get(statement.key)?.length === 0) return false;
-    for (const oldest of this.#named) {
+    for (const oldest of this.#named.keys()) {
       if (isCurrent(oldest.description, now)) break;
       this.close(oldest);
     }
-    return this.#hasRoom(statement, isPooled) || statement.uses >= RUNS_TO_DISPLACE;
+    if (this.#hasRoom(statement, isPooled)) return true;
+    const bytes = bytesOf(statement);
+    if (statement.uses >= RUNS_TO_DISPLACE) return bytes <= MAX_PLAN_BYTES;
+    return bytes <= LARGE_PLAN_BYTES && this.#rareLarge() !== undefined;
   }
 
-  /** Assigns the statement a name. Makes room by evicting the oldest statements without recent use (CLOCK). */
+  /** Assigns the statement a name. */
   prepare(statement: Statement, isPooled: boolean): void {
-    for (const oldest of this.#named) {
-      if (this.#hasRoom(statement, isPooled)) break;
-      if (oldest.uses === 0) this.close(oldest);
-      else if (this.#named.delete(oldest)) this.#named.add(oldest);
-      oldest.uses = 0;
-    }
+    this.#makeRoom(statement, isPooled);
     statement.name = this.newName();
-    this.#named.add(statement);
+    this.#countBytes(statement);
     if (!this.#prepared.has(statement.key)) this.#prepared.set(statement.key, NONE);
     this.#weight += weightOf(statement.key);
   }
@@ -108,7 +115,11 @@ export class StatementCache {
 
   /** Marks the statement as not prepared, and queues its Close. */
   close(statement: Statement): void {
-    if (!this.#named.delete(statement)) return;
+    const bytes = this.#named.get(statement);
+    if (bytes === undefined) return;
+    this.#named.delete(statement);
+    this.#large.delete(statement);
+    this.#bytes -= bytes;
     const { key, name } = statement;
     const others = this.#prepared.get(key)?.filter((one) => one !== statement) ?? NONE;
     if (others.length === 0) this.#prepared.delete(key);
@@ -124,7 +135,7 @@ export class StatementCache {
   }
 
   closeAll(): void {
-    for (const statement of this.#named) this.close(statement);
+    for (const statement of this.#named.keys()) this.close(statement);
   }
 
   clear(): void {
@@ -132,11 +143,46 @@ export class StatementCache {
     this.#described.clear();
   }
 
-  #hasRoom({ key }: Statement, isPooled: boolean): boolean {
-    const weight = this.#weight + weightOf(key);
+  #countBytes(statement: Statement): void {
+    const bytes = bytesOf(statement);
+    this.#bytes += bytes - (this.#named.get(statement) ?? 0);
+    this.#named.set(statement, bytes);
+    if (bytes > LARGE_PLAN_BYTES) this.#large.add(statement);
+  }
+
+  /** Evicts large statements: the rare ones, and for another large one all. Then the oldest without recent use (CLOCK). */
+  #makeRoom(statement: Statement, isPooled: boolean): void {
+    const isLarge = bytesOf(statement) > LARGE_PLAN_BYTES;
+    while (!this.#hasRoom(statement, isPooled)) {
+      const [oldest] = this.#large;
+      const evicted = this.#rareLarge() ?? (isLarge ? oldest : undefined);
+      if (evicted === undefined) break;
+      this.close(evicted);
+      evicted.uses = 0;
+    }
+    for (const [oldest, bytes] of this.#named) {
+      if (this.#hasRoom(statement, isPooled)) break;
+      if (oldest.uses === 0) this.close(oldest);
+      else if (this.#named.delete(oldest)) this.#named.set(oldest, bytes);
+      oldest.uses = 0;
+    }
+  }
+
+  #rareLarge(): Statement | undefined {
+    for (const one of this.#large) if (one.uses < RUNS_TO_DISPLACE) return one;
+    return undefined;
+  }
+
+  #hasRoom(statement: Statement, isPooled: boolean): boolean {
+    if (this.#bytes + bytesOf(statement) > MAX_PLAN_BYTES) return false;
+    const weight = this.#weight + weightOf(statement.key);
     if (!isPooled) return weight <= MAX_CACHED_WEIGHT;
     return this.#named.size < MAX_POOLED && weight <= MAX_POOLED_WEIGHT;
   }
+}
+
+function bytesOf({ description, decoder }: Statement): number {
+  return description.facts.planBytes + COLUMN_BYTES * (decoder?.fields.length ?? 0);
 }
 
 function fitting(all = NONE, params: readonly unknown[]): Statement | undefined {
