@@ -10,7 +10,7 @@ import { isCold } from "./rules/permits.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Answer, Row } from "../model/result.ts";
+import type { Answer } from "../model/result.ts";
 import type { Connection, RunOptions } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
 import type { Lease, Waiter } from "./lease.ts";
@@ -81,10 +81,11 @@ export class PoolProxyClient extends LeaseHolder {
       const { connection } = this.lease ?? await this.#acquire();
       // The client may have ended between the grant and now.
       this.#throwIfEnded();
-      const { leavesState, callsUnknown } = this.#proxy.classify(text);
+      const { leavesState, callsUnknown, intent } = this.#proxy.classify(text);
       this.isTainted ||= leavesState;
       this.needsReset ||= callsUnknown === true || options.clearsSession === true;
-      return await this.#runOn(connection, statementRequest(text, params, options));
+      const mayReset = this.needsReset || intent === "transaction";
+      return await this.#runOn(connection, statementRequest(text, params, options), mayReset);
     } finally {
       this.#isBusy = false;
     }
@@ -137,10 +138,11 @@ export class PoolProxyClient extends LeaseHolder {
     this.#isBusy = true;
   }
 
-  async #runOn(connection: Connection, request: RunRequest): Promise<Answer> {
+  async #runOn(connection: Connection, request: RunRequest, mayReset: boolean): Promise<Answer> {
     const { pool } = this;
     try {
-      const answer = await send<Row>(connection, request);
+      const answer =
+        await (mayReset ? this.sendBeforeReset(connection, request) : send(connection, request));
       this.#afterStatement(connection);
       return answer;
     } catch (thrown) {

@@ -1,0 +1,159 @@
+/**
+ * Reads the role and the settings of a pooler's server session before a caller uses it, so that its reset can restore them.
+ *
+ * In transaction mode the reset may reach another session. So a reading names its backend process, and counts until a reset
+ * has reached that process. A caller who gets the session before then takes over that reading, because its own may show
+ * what the earlier caller has left.
+ *
+ * @module
+ */
+
+import type { Failure } from "../../model/failure.ts";
+import type { Answer, RawRow } from "../../model/result.ts";
+import type { Connection, Step } from "../../ports/connector.ts";
+import { endRequest, RAW, type RunRequest, send, sendText } from "../send.ts";
+import { isUnsupported, READ_SETTINGS } from "./found-settings.ts";
+import { afterBegin, own, runAll } from "./steps.ts";
+
+/** The most readings that wait for a reset to reach their session (our choice). Each reset carries them all. */
+const MAX_UNRESTORED = 32;
+
+/** So many callers of a new pool get a reading in any case, so that a short-lived client has one for each (our choice). */
+export const FIRST_READINGS = 10;
+/** With so many first statements that were followed by a reset, every caller gets a reading (our choice). */
+const MAX_OPENINGS = 16;
+
+const READ = `select pg_catalog.pg_backend_pid(), (${READ_SETTINGS}), ` +
+  "pg_catalog.has_language_privilege('plpgsql', 'usage')";
+
+/** One caller's use of a connection, from its first statement to its reset. */
+export interface Reading {
+  /** `settings` is a result of `READ_SETTINGS`. `undefined`: the session was not read. */
+  found: { readonly processId: number; readonly settings: string } | undefined;
+  /** Whether the caller has used only that session, because all its statements were in the transaction of the reading. */
+  isComplete: boolean;
+  /** The text of the caller's first statement, unless that has shown the need for a reset. */
+  opening?: string | undefined;
+}
+
+/** The readings of one pool. */
+export class SessionReadings {
+  /** Whether the server can run the reading and the reset. */
+  isSupported = true;
+  #count = 0;
+  /** The `opening` of the callers that needed a reset later. */
+  readonly #openings = new Set<string>();
+  /** Here and in `#unrestored`, readings of one process are equal. */
+  readonly #inUse = new Set<Reading>();
+  /** The settings of the sessions that their reset has not reached yet, by process. */
+  readonly #unrestored = new Map<number, string>();
+
+  /**
+   * Sends a caller's first request, after the reading. A deferred BEGIN takes it along, in the same round trip and session.
+   *
+   * @param needsReset whether that is known already. If not, earlier callers with the same first statement decide, because
+   * the server takes longer for the reading than for a short transaction.
+   */
+  async sendFirst(
+    connection: Connection,
+    request: RunRequest,
+    reading: Reading,
+    needsReset: boolean,
+  ): Promise<Answer> {
+    const isTransaction = request.kind === "transaction";
+    const { text } = request.steps[1] ?? request.steps[0] as Step; // never empty
+    if (!needsReset) reading.opening = text;
+    const isWanted = needsReset || this.#count < FIRST_READINGS || this.#openings.has(text) ||
+      this.#openings.size === MAX_OPENINGS;
+    if (isWanted && isTransaction && this.isSupported) {
+      return await this.#sendWithBegin(connection, request, reading);
+    }
+    if (isWanted) await this.read(connection, reading);
+    return await send(connection, request);
+  }
+
+  /** Reads in a round trip of its own, outside a transaction. Rejects with a `Failure`. */
+  async read(connection: Connection, reading: Reading): Promise<void> {
+    if (!this.isSupported) return;
+    const earlier = this.#begin(reading);
+    // The check of a replica's position has to be in the transaction of the caller's statement.
+    const check = connection.positionCheck;
+    connection.positionCheck = undefined;
+    try {
+      this.#note(reading, earlier, await sendText(connection, READ, RAW));
+    } catch (failure) {
+      if (!isUnsupported(failure as Failure)) throw failure;
+      this.isSupported = false;
+    }
+    connection.positionCheck = check;
+  }
+
+  /** Returns the settings that the reset after `reading` has to restore, by the process that it may reach. */
+  beginReset({ found, opening }: Partial<Reading> = {}): ReadonlyMap<number, string> {
+    if (opening !== undefined && this.#openings.size < MAX_OPENINGS) this.#openings.add(opening);
+    if (found) this.#unrestored.set(found.processId, found.settings);
+    const known = this.#byProcess([...this.#inUse]);
+    const [oldest] = this.#unrestored.keys();
+    if (oldest !== undefined && this.#unrestored.size > MAX_UNRESTORED) {
+      this.#unrestored.delete(oldest);
+    }
+    return known;
+  }
+
+  /** Called when a reset has restored the settings of this process. */
+  noteRestored(processId: number): void {
+    this.#unrestored.delete(processId);
+  }
+
+  /** Called when the caller has given up its connection. */
+  end(reading: Reading): void {
+    this.#inUse.delete(reading);
+  }
+
+  async #sendWithBegin(
+    connection: Connection,
+    request: RunRequest,
+    reading: Reading,
+  ): Promise<Answer> {
+    const earlier = this.#begin(reading), check = connection.positionCheck;
+    const [begin, ...rest] = request.steps as [Step, ...Step[]];
+    const added = afterBegin(own(READ), rest);
+    const { answers, failure } = await runAll(connection, [begin, ...added, ...rest]);
+    if (answers.length > added.length) {
+      this.#note(reading, earlier, answers[1] as Answer);
+      reading.isComplete = true;
+      return endRequest(request, { answers: answers.toSpliced(1, added.length), failure });
+    }
+    if (answers.length > 0 && isUnsupported(failure)) {
+      this.isSupported = false;
+      await sendText(connection, "rollback");
+      connection.positionCheck = check;
+      return await send(connection, request);
+    }
+    // The BEGIN is reported as failed, and must leave no transaction.
+    if (answers.length > 0) connection.destroy();
+    return endRequest(request, { answers: [], failure });
+  }
+
+  /** Returns the earlier readings that still count. Their reset may be answered before this reading is. */
+  #begin(reading: Reading): readonly Reading[] {
+    const earlier = [...this.#inUse];
+    this.#count++;
+    this.#inUse.add(reading);
+    return earlier;
+  }
+
+  #note(reading: Reading, earlier: readonly Reading[], { rows }: Answer<unknown>): void {
+    const [pid, present, hasPlpgsql] = rows[0] as RawRow;
+    const processId = Number(pid);
+    this.isSupported = hasPlpgsql === "t";
+    const settings = this.#byProcess(earlier).get(processId) ?? String(present);
+    reading.found = { processId, settings };
+  }
+
+  #byProcess(readings: readonly Reading[]): Map<number, string> {
+    const all = new Map(this.#unrestored);
+    for (const { found } of readings) if (found) all.set(found.processId, found.settings);
+    return all;
+  }
+}
