@@ -1,12 +1,13 @@
 /**
- * A statement that holdfast refuses fails its transaction, as one that PostgreSQL refuses. The server knows nothing of it,
- * and would commit the other statements. So holdfast answers as the server does in a failed transaction: a ROLLBACK runs,
- * also to a savepoint, a COMMIT rolls back, and every other statement gets the SQLSTATE 25P02.
+ * A statement whose values holdfast refuses fails its transaction, as one that PostgreSQL refuses. The server knows
+ * nothing of it, and would commit the other statements. So holdfast answers as the server does in a failed transaction: a
+ * ROLLBACK runs, also to a savepoint, a COMMIT rolls back, and every other statement gets the SQLSTATE 25P02.
  *
  * @module
  */
 
 import type { InsideCall } from "../call/prepare-operation.ts";
+import type { ClassifiedFailure } from "../call/state.ts";
 import { QueryError, UsageError } from "../errors.ts";
 import { Failure, messageOf } from "../model/failure.ts";
 import type { Result } from "../model/result.ts";
@@ -17,6 +18,20 @@ import { stepOf } from "../statement/transaction-control.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 
 const IN_FAILED_TRANSACTION = "25P02";
+/** The codes with which connectors refuse a value or a text. A serializer's own error has none. */
+const OF_VALUES: readonly (string | undefined)[] = [
+  "PARAMETER",
+  "NUL",
+  "NOT_UNICODE",
+  "UNSENDABLE",
+  undefined,
+];
+
+/** Other refusals, such as that of a SET behind a transaction pooler, let the caller go on in another way. */
+export function isRefusedValue({ failure, outcome }: ClassifiedFailure): boolean {
+  return failure?.origin === "client" && !failure.passOn && OF_VALUES.includes(failure.code) &&
+    outcome.kind === "statement" && outcome.executed === "no";
+}
 
 /** Before a statement is sent while `holder.refused` is set: throws, unless the server would take it after an error. */
 export function admitAfterRefusal(holder: ConnectionHolder, call: InsideCall): void {

@@ -485,10 +485,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   protected override detach(): Lease | undefined {
     const { connection } = this;
-    if (connection) {
-      connection.onNotification = undefined;
-      connection.onNotice = undefined;
-    }
+    if (connection) connection.onNotification = connection.onNotice = undefined;
     if (this.#permits) countReserved(this.#permits, -1);
     this.#stopWatching?.();
     this.#permits = undefined;

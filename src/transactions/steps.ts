@@ -8,7 +8,7 @@
 import { createAttempt } from "../call/begin-attempt.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
-import type { ClassifiedFailure, Operation } from "../call/state.ts";
+import type { Operation } from "../call/state.ts";
 import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
 import { ParameterError } from "../errors.ts";
@@ -23,7 +23,7 @@ import { isBehind } from "../sessions/wait-for-position.ts";
 import { freshPace } from "../time/pace.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { endStatement, type QueuedStatement } from "./queued-statement.ts";
-import { admitAfterRefusal } from "./refused-statement.ts";
+import { admitAfterRefusal, isRefusedValue } from "./refused-statement.ts";
 import { findPrimaryAgain } from "./pinned-statement.ts";
 import { type RunRequest, send } from "../pool/send.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
@@ -204,16 +204,12 @@ export function judgeSteps(
     const because = holder.whyNoRetry(operations.at(-1)?.transfer !== undefined);
     const error = judged.failure?.passOn ?? toError(endpoint, operation, judged, because);
     if (at < from) throw error;
-    if (isRefusedByConnector(judged)) holder.noteRefused(error);
+    if (isRefusedValue(judged)) holder.noteRefused(error);
     failed = { error, at: at - from, isKnown };
   }
   endStatement(begin);
   holder.begin = undefined;
   return { results, failed };
-}
-
-function isRefusedByConnector({ failure, outcome }: ClassifiedFailure): boolean {
-  return failure?.origin === "client" && outcome.kind === "statement" && outcome.executed === "no";
 }
 
 /** Judges a single statement. `undefined`: only the BEGIN was sent, and sending the statement again throws its refusal. */

@@ -9,7 +9,6 @@ import { copyTo } from "../../../adapters/integrations/copy/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
-import * as internal from "../../../src/internal.ts";
 import { PoolProxy } from "../../../src/pool/pool-proxy.ts";
 import { FIRST_READINGS } from "../../../src/pool/session-reset/session-readings.ts";
 import { LIMITS } from "../../src/pool/pool-bench.ts";
@@ -210,7 +209,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       where name = 'work_mem'`;
     const untouched = [{ current_user: "web", own: true }];
     const reserved = await db.reserve();
-    await reserved[internal.begin]("begin");
+    await reserved["~begin"]("begin");
     await reserved.query("select leave()");
     await reserved.query("commit");
     await other.query("begin");
