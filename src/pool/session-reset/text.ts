@@ -41,7 +41,7 @@ export function resetTo(found?: string, notTransactional: string = NOT_TRANSACTI
     ...found === undefined ? [] : [restoreSettings("%s")],
     "select pg_catalog.set_config('synchronous_commit', $1, true)",
   ].join("; ");
-  const hex = hexOf(new TextEncoder().encode(commands));
+  const hex = hexOf(Uint8Array.from(commands, (ascii) => ascii.charCodeAt(0)));
   const text = `pg_catalog.convert_from(pg_catalog.decode('${hex}', 'hex'), 'UTF8')`;
   return "do $$ /* holdfast: clears the session */ declare one pg_catalog.text; begin " +
     `execute ${found === undefined ? text : `pg_catalog.format(${text}, ${found})`} ` +
