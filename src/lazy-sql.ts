@@ -174,7 +174,10 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     if (!this.#first && (hasTenantOf(owner.settings, maker.settings) || mayShare(maker, owner))) {
       this.#first = { owner: ownerOf(place), rows: this.#run(place) };
     }
-    if (this.#first && mayShare(this.#first.owner, owner)) return this.#first.rows;
+    const first = this.#first;
+    if (first && mayShare(first.owner, owner) && !this.#isTooNarrow(first.owner, owner)) {
+      return first.rows;
+    }
     const key = owner.connection ?? owner.settings ?? owner;
     this.#reruns ??= new WeakMap();
     const rows = this.#reruns.get(key) ?? this.#runAgain(caller);
@@ -182,10 +185,21 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     return rows;
   }
 
-  async #runAgain(caller: Handle): Promise<RowList<T>> {
+  /** Whether the rows are a tenant's only because it came first, and an unrelated caller has asked for those of the login. */
+  #isTooNarrow(reader: SessionOwner, caller: SessionOwner): boolean {
+    return caller.withoutTenant && caller.exemption !== reader.exemption &&
+      !hasTenantOf(caller.settings, reader.settings) && tenantNames(this.#maker).length === 0 &&
+      this.#mayRunAgain;
+  }
+
+  get #mayRunAgain(): boolean {
     const { plans, dialect } = this.#maker.client;
     const { text } = render(this, dialect, this.#first?.owner ?? this.#maker);
-    if (this.#isBound || !isPureRead(planFor(plans, text, dialect).classification)) {
+    return !this.#isBound && isPureRead(planFor(plans, text, dialect).classification);
+  }
+
+  async #runAgain(caller: Handle): Promise<RowList<T>> {
+    if (!this.#mayRunAgain) {
       throw new UsageError(
         "This sql`…` was made or has run with another role or other settings, so its result is not for this session. " +
           "Make a new statement for each use: const notes = () => sql`…`",

@@ -15,17 +15,15 @@ import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { watchFaults } from "./fault-warnings.ts";
-import { watchOptions } from "./option-warnings.ts";
+import { warnOfOptions } from "./option-warnings.ts";
 
 /** Starts the tasks. Does nothing the second time. */
 export function startBackgroundTasks(client: ClientState): void {
   if (client.hasBackgroundTasks || client.closed) return;
   client.hasBackgroundTasks = true;
   client.usage = beginUsage(client);
-  if (client.settings.warnings !== false) {
-    watchFaults(client);
-    watchOptions(client);
-  }
+  if (client.settings.warnings !== false) watchFaults(client);
+  warnOfOptions(client);
   watchRecovery(client);
   watchPrimary(client);
   for (const capability of client.capabilities) capability.start?.(client);
@@ -40,6 +38,7 @@ export function startBackgroundTasks(client: ClientState): void {
 /** Includes an endpoint that was added later. */
 export function startForEndpoint(client: ClientState, endpoint: EndpointState): void {
   for (const capability of client.capabilities) capability.startForEndpoint?.(client, endpoint);
+  warnOfOptions(client);
   if (!client.hasBackgroundTasks) return;
   watchFullServer(client, endpoint);
   warm(client, endpoint);

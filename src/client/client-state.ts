@@ -28,6 +28,8 @@ export interface ClientState extends ExactlyOnceClient {
   unrefsIdle: boolean;
   /** Replaces the default of `pool.max`: `holdfast/pg` was given a larger `max`. */
   raisedPoolMax: number | undefined;
+  /** The connectors' options that have had their warning. */
+  readonly warnedOptions: Set<string>;
 }
 
 /** The owner of the I/O: the process, or in Workers a request. */

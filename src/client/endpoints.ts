@@ -99,6 +99,7 @@ export function createClientState(
     suspension: undefined,
     unrefsIdle: false,
     raisedPoolMax: undefined,
+    warnedOptions: new Set(),
     isMonitoring: false,
     runningFailover: undefined,
     sharedMonitoring: undefined,

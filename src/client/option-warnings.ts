@@ -9,20 +9,14 @@ import { declaredId } from "../model/endpoint.ts";
 import { haveSameEffect, type ValueOption } from "../ports/value-options.ts";
 import type { ClientState } from "./client-state.ts";
 
-/** Checks the endpoints now, and whenever one is added. Each option gets one warning. */
-export function watchOptions(client: ClientState): void {
-  const warned = new Set<string>();
-  const check = (): void => {
-    for (const [name, line] of [...ignoredOptions(client), ...differingOptions(client)]) {
-      // Also beside a logger: no event tells of this.
-      if (!warned.has(name)) client.runtime.warn?.(`holdfast: ${line}`);
-      warned.add(name);
-    }
-  };
-  check();
-  client.bus.on("endpoint", ({ change }) => {
-    if (change === "added") check();
-  });
+/** Called at the first call, and whenever an endpoint is added. Each option gets one warning. */
+export function warnOfOptions(client: ClientState): void {
+  if (client.settings.warnings === false) return;
+  for (const [name, line] of [...ignoredOptions(client), ...differingOptions(client)]) {
+    // Also beside a logger: no event tells of this.
+    if (!client.warnedOptions.has(name)) client.runtime.warn?.(`holdfast: ${line}`);
+    client.warnedOptions.add(name);
+  }
 }
 
 type Warning = readonly [option: string, line: string];

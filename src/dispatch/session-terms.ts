@@ -23,16 +23,18 @@ export function sessionTerms(
   // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
   const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
   const outermost = inherited ? around?.outermost : settings;
-  return { ...given, settings, outermost, withoutTenant, request: around?.request };
+  const exemption = given.withoutTenant === true ? {} : around?.exemption;
+  return { ...given, settings, outermost, exemption, withoutTenant, request: around?.request };
 }
 
 /** A session with these terms, as the owner of its statements. */
 export function sessionOwner(client: SessionClient, terms: SessionTerms): SessionOwner {
-  const { settings, outermost, withoutTenant = false, request } = terms;
+  const { settings, outermost, exemption, withoutTenant = false, request } = terms;
   return {
     client,
     settings,
     outermost,
+    exemption,
     withoutTenant,
     request,
     connection: undefined,

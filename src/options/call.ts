@@ -156,6 +156,8 @@ export interface SessionTerms extends SessionDefaults {
   readonly withoutTenant?: boolean;
   /** The settings of the outermost session that has any, among this one and those from which it inherits. */
   readonly outermost?: SessionSettings | undefined;
+  /** Equal for a session that was given `withoutTenant` and all sessions inside it, up to the next such one. */
+  readonly exemption?: object | undefined;
   /** Equal for all sessions of one request. */
   readonly request?: RequestIdentity | undefined;
   /** @internal */

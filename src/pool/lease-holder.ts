@@ -102,9 +102,11 @@ export abstract class LeaseHolder {
         return pool.destroy(lease, "transaction lost");
       }
       const use = { dialect, mayHaveSet, keepsSession, reading: read?.reading };
-      const isFit = !isTainted && connection.usable &&
-        (!needsReset || await clearSession(connection, pool, bound, use));
-      pool.release(lease, isFit, this.clock.now());
+      // A pooler's server session outlasts a connection that is closed.
+      const clears = needsReset && (!isTainted || read?.reading.found !== undefined);
+      const isClear = connection.usable &&
+        (!clears || await clearSession(connection, pool, bound, use));
+      pool.release(lease, isClear && !isTainted, this.clock.now());
     } finally {
       read?.by.end(read.reading);
     }

@@ -46,6 +46,8 @@ export interface SessionClient extends FailoverClient {
 export interface SessionOwner extends StatementOwner<SessionClient> {
   /** Equal for a session with settings and all sessions inside it. */
   readonly outermost: object | undefined;
+  /** Equal for a session `withoutTenant` and the tenants' sessions inside it. */
+  readonly exemption: object | undefined;
   readonly request: RequestIdentity | undefined;
   /** Fails the open transaction for a statement that could not be built. Call it through `reportRefused`. */
   readonly onRefused: ((error: unknown) => void) | undefined;

@@ -51,6 +51,7 @@ import {
   reservedStatement,
   type ReserveTerms,
   stateOf,
+  undoesConnectQuery,
 } from "./reserved-statement.ts";
 import { loseIfUnusable, MAX_EXCHANGES, prepareRetry, type ReservedRun } from "./reserved-run.ts";
 import { isStep, judgeOne, runOne, runsSteps, sendSteps } from "./steps.ts";
@@ -156,6 +157,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     });
     this.mayHaveSet ||= leavesState;
     this.needsReset ||= leavesState || callsUnknown === true || queryType === "procedure";
+    this.needsReset ||= !this.terms.native && undoesConnectQuery(this.connection, plan);
     this.isTainted ||= leavesForGood(plan);
   }
 

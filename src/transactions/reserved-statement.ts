@@ -87,6 +87,14 @@ export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall)
   throw poolerError(endpoint, lending, problem);
 }
 
+/** RESET and DISCARD ALL leave no state, except that they remove what a pooler has set on the server session. */
+export function undoesConnectQuery(connection: Holder["connection"], { effects }: Plan): boolean {
+  if (!effects || !connection?.mayHaveConnectQuery) return false;
+  return effects.some(({ changes }) =>
+    changes.some((one) => one.kind === "set" ? one.value === null : one.kind === "discard")
+  );
+}
+
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */
 export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall): QueuedStatement {
   const { client, connection, begin, terms } = holder;

@@ -7,6 +7,7 @@
 
 import type { Field, QueryOptions, RawRow, Row } from "../../../mod.ts";
 import { readArray } from "../postgres/types/arrays.ts";
+import { FlawedValue } from "../../../src/model/values/parameter-rule.ts";
 import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
 import { compileRowBuilder, type RowBuilder } from "../postgres/types/rows/compile.ts";
 import { setColumn } from "../postgres/types/set-column.ts";
@@ -92,6 +93,13 @@ function builderOf(fields: readonly Field[]): RowBuilder | undefined {
 export function parametersOf(params: readonly unknown[]): readonly unknown[] {
   return params.map((value) => {
     if (value === undefined) return null;
-    return typeof value !== "object" || ArrayBuffer.isView(value) ? value : encode(value);
+    if (typeof value !== "object" || ArrayBuffer.isView(value)) return value;
+    try {
+      return encode(value);
+    } catch (error) {
+      // The connector refuses it too. Only that fails the transaction, which would have stored something with `pg`.
+      if (error instanceof FlawedValue) return value;
+      throw error;
+    }
   });
 }

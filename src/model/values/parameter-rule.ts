@@ -158,8 +158,11 @@ export function hasMethod<Name extends string>(
   return typeof value === "object" && typeof value?.[name as keyof object] === "function";
 }
 
+/** A value that `pg` would send, although it would not arrive whole. */
+export class FlawedValue extends TypeError {}
+
 function refuse(flaw: string | undefined): void {
-  if (flaw !== undefined) throw new TypeError(`The value contains ${flaw}`);
+  if (flaw !== undefined) throw new FlawedValue(`The value contains ${flaw}`);
 }
 
 /** By its tag: the core has no `Date` of its own, and a date from another realm is no instance of this one's. */

@@ -239,6 +239,14 @@ describe("endpoints that differ in a value option", () => {
     expect(await warningsOf(connectors, { observer() {} })).toHaveLength(1);
   });
 
+  test("get it if one replaces another before the first call", async () => {
+    const lines = watchWarnings();
+    await using db = createHoldfast({ endpoints: [endpointOf(own({ transform: "camel" }), 0)] });
+    db.addEndpoint(endpointOf(own(), 1));
+    await db.removeEndpoint("e0");
+    expect(lines).toEqual([expect.stringContaining("differ in the option transform")]);
+  });
+
   test("get it once if they are added later", async () => {
     const lines = watchWarnings();
     await using db = createHoldfast({ endpoints: [endpointOf(own({ timestamp: "utc" }), 0)] });

@@ -128,6 +128,22 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
         expect((await db.query(PID)).rows).toEqual(session);
       });
 
+      test("a caller's RESET or DISCARD ALL is undone too", async () => {
+        const { db, other, found } = await start({ mode, connector, size });
+        for (
+          const use of [
+            () => inKysely(db, "set local role none", "reset role"),
+            () => inKysely(db, "select 1", "set search_path to default"),
+            () => db.reserve((one) => one.query("discard all")),
+          ]
+        ) {
+          await use();
+          await released(db);
+          expect((await db.query(STATE)).rows).toEqual(found);
+          expect((await other.query(STATE)).rows).toEqual(found);
+        }
+      });
+
       test("a client of holdfast/pg keeps the role and the settings", async () => {
         const { db, found } = await start({ mode, connector, size });
         await inPgClient(db, "begin", "do 'begin end'", "commit", "select tax()");

@@ -175,6 +175,19 @@ describe.skipIf(missing)("the session of a statement", () => {
     });
   });
 
+  test("withoutTenant reads a shared statement again, unless it encloses the tenant's session", async () => {
+    await using db = place.open("direct");
+    const shared = lazySql(db)`${who}`, withoutTenant = true;
+    await db.withSession(async () => {
+      await db.withSession(() => shared, as("t1"));
+      expect(await shared).toEqual(member("t1"));
+    }, { withoutTenant });
+    const { rows: ofLogin } = await db.query(who);
+    expect(await db.withSession(() => shared, { withoutTenant })).toEqual(ofLogin);
+    const [ofAnn] = await db.withSession(() => [lazySql(db)`${who}`], as("t1"));
+    expect(await db.withSession(() => ofAnn, { withoutTenant })).toEqual(member("t1"));
+  });
+
   test("an unrelated session with only a tenant's role gets its own rows", async () => {
     await using db = place.open("direct");
     const shared = lazySql(db)`${who}`;

@@ -111,6 +111,24 @@ describe.skipIf(missing)("a refused statement", () => {
     expect(await take()).toEqual(["a"]);
   });
 
+  test("with a value that only holdfast refuses, the ORMs commit nothing", async () => {
+    await using db = place.open("direct");
+    const map = new Map([[1, 2]]), refused = { executed: "no" };
+    await expect(
+      new Kysely({ dialect: new HoldfastDialect(db) }).transaction().execute(async (tx) => {
+        await tx.executeQuery(CompiledQuery.raw(ADD, ["a"]));
+        await tx.executeQuery(CompiledQuery.raw(ADD, [map])).catch(String);
+      }),
+    ).rejects.toMatchObject(refused);
+    await expect(
+      drizzle(db).transaction(async (tx) => {
+        await tx.execute(drizzleSql`insert into entry values ('a')`);
+        await tx.execute(drizzleSql`select ${drizzleSql.param({ map })}::jsonb`).catch(() => {});
+      }),
+    ).rejects.toMatchObject(refused);
+    expect(await take()).toEqual([]);
+  });
+
   test.each(Object.entries<unknown[]>({
     undefined: [undefined],
     "circular JSON": [circular],
