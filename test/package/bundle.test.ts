@@ -28,6 +28,7 @@ const RUNTIMES = [
   "prerender",
   "next-render",
   "outside-request",
+  "shared-storage",
 ].map((
   name,
 ) => join("adapters", "shared", "runtimes", `${name}.js`));

@@ -6,6 +6,7 @@
 
 import { connectByTwoBindings } from "./connector/two-bindings.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
+import { ignoredPartsOf, valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import type { ServerAddress } from "../../../src/ports/server-address.ts";
 import {
   addressOfBinding,
@@ -97,8 +98,8 @@ export function connectorTo(
     places: true,
     appliesSettings: true,
     types: target.types,
-    valueOptions: target.valueOptions,
-    ignoredOptions: target.ignoredOptions,
+    valueOptions: () => valueOptionsOf(target.givenValues ?? {}, target.startup),
+    ignoredOptions: ignoredPartsOf(target.givenValues?.transform),
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,

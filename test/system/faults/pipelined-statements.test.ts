@@ -239,10 +239,10 @@ describe.skipIf(missing)(`pipelined statements ${missing ?? ""}`, () => {
       Promise.all(
         [
           note(1),
-          { text: INSERT, params: [] },
-          note(2),
           { text: "commit", params: [] },
+          note(2),
           note(1),
+          { text: INSERT, params: [] },
           note(3),
           note(4),
         ].map(
@@ -255,7 +255,7 @@ describe.skipIf(missing)(`pipelined statements ${missing ?? ""}`, () => {
         ),
       )
     ));
-    expect(settled).toEqual([1, "PARAMETER", 1, "USAGE", "23505", "25P02", "25P02"]);
+    expect(settled).toEqual([1, "USAGE", 1, "23505", "PARAMETER", "25P02", "25P02"]);
     expect(failed.message).toMatch(WORDING.rolledBackAtCommit);
     expect(await kept()).toEqual([]);
   });

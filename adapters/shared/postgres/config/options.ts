@@ -8,7 +8,7 @@ import { readUrl, type SessionType, type UrlParts } from "./url.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { ConnectionOptions } from "node:tls";
-import type { Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
+import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
 import { timestampProblems } from "../types/timestamp-zone.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
@@ -26,7 +26,7 @@ import { formatHostPort, parseHostPort } from "./primary-conninfo.ts";
 import { type Address, addressesOf, isKnownToScaleToZero } from "./addresses.ts";
 import { defaultsFor } from "./environment.ts";
 import { isTlsMode, planTls, type Refuse, TLS_MODES, type TlsMode } from "./tls.ts";
-import { ignoredPartsOf, valueOptionsOf } from "./value-options.ts";
+import type { GivenValues } from "./value-options.ts";
 import type { Rules } from "../../../../src/ports/inspector.ts";
 
 /**
@@ -190,8 +190,8 @@ export interface Target {
   readonly timestamp: PostgresOptions["timestamp"];
   readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
-  readonly valueOptions?: Connector["valueOptions"];
-  readonly ignoredOptions?: Connector["ignoredOptions"];
+  /** The options that shape values, as they were written. */
+  readonly givenValues?: GivenValues;
 }
 
 /** @internal An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
@@ -343,7 +343,6 @@ function targetOf(
   const isFollowed = !isHyperdrive && others.length === 0 && !address.host.startsWith("/");
   const hostPort = formatHostPort({ host: address.host, port: String(address.port) });
   const { hyperdrive: binding, cached = true, fresh } = options;
-  const startup = startupOf(options, url);
   return {
     address,
     others,
@@ -358,13 +357,16 @@ function targetOf(
     prepare: options.prepare ?? url.prepare ?? true,
     scalesToZero: options.scalesToZero ?? isKnownToScaleToZero(hosts.host ?? ""),
     followAt: options.followAt ?? (isFollowed ? hostPort : undefined),
-    startup,
+    startup: startupOf(options, url),
     types: options.types ?? {},
     timestamp: options.timestamp,
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
-    valueOptions: () => valueOptionsOf(options, startup),
-    ignoredOptions: ignoredPartsOf(options.transform),
+    givenValues: {
+      types: options.types,
+      transform: options.transform,
+      timestamp: options.timestamp,
+    },
   };
 }
 

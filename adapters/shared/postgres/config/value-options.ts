@@ -19,14 +19,14 @@ import {
 import type { CustomType } from "../types/type-map.ts";
 
 /** The options in the format of postgres.js, which `holdfast/postgres` shares. */
-interface Given {
+export interface GivenValues {
   readonly types?: object | undefined;
   readonly transform?: unknown;
   readonly timestamp?: string | undefined;
 }
 
 /** `startup`: the settings that are sent at login, if they are known. */
-export function valueOptionsOf(given: Given, startup?: object): ValueOptionsByName {
+export function valueOptionsOf(given: GivenValues, startup?: object): ValueOptionsByName {
   return {
     types: typesOption(given.types ?? {}),
     transform: transformOption(given.transform as TransformOption | undefined),

@@ -7,12 +7,13 @@
  * @module
  */
 
-import { wordsIn } from "../../../../src/statement/lexer.ts";
-
 const STATEMENT_BYTES = 9_000;
 const CHARACTER_BYTES = 2;
 /** For each column of the result. */
 export const COLUMN_BYTES = 680;
+
+/** The words that count. An estimate needs no second pass of the lexer. */
+const WORDS = /,|'[^']*'|(?<![\w$.])\d|\b(?:and|or|when|join|union|default|null|true|false)\b/gi;
 
 /** What a word of the text adds. A comma stands for an item of a list, such as a parameter. */
 function bytesOf(word: string): number {
@@ -28,12 +29,13 @@ function bytesOf(word: string): number {
       return 14_000;
     default:
       // A constant takes more than a parameter.
-      return /^(?:['\d]|(?:default|null|true|false)$)/.test(word) ? 150 : 0;
+      return 150;
   }
 }
 
 /** Without the columns of the result. */
 export function planBytes(text: string): number {
-  const ofWords = wordsIn(text).reduce((sum, word) => sum + bytesOf(word), 0);
+  const words: readonly string[] = text.match(WORDS) ?? [];
+  const ofWords = words.reduce((sum, word) => sum + bytesOf(word.toLowerCase()), 0);
   return STATEMENT_BYTES + CHARACTER_BYTES * text.length + ofWords;
 }

@@ -37,7 +37,7 @@ describe.skipIf(whyNoCluster())(`the tag that runs ${whyNoCluster() ?? ""}`, () 
     transaction: (work) => db.transaction(work),
     savepoint: (work) => db.transaction((tx) => tx.savepoint(work)),
     "reserved connection": (work) => db.reserve(work),
-  }))("on a %s", (_name, within) => {
+  }))("on a %s", (name, within) => {
     test.each(Object.entries<(on: Handle, start: unknown) => Promise<unknown>>({
       "another one": (on, start) => on.sql`${start} where id = ${1}`,
       "two others": (on, start) => on.sql`${on.sql`${start} where`} ${db.sql`id = ${1}`}`,
@@ -78,12 +78,15 @@ describe.skipIf(whyNoCluster())(`the tag that runs ${whyNoCluster() ?? ""}`, () 
     });
 
     test("says that it has run if it is nested too late", async () => {
-      await within(async (on) => {
+      const outcome = await within(async (on) => {
         const start = on.sql`delete from t`;
         await Promise.resolve();
         await expect(on.sql`${start} ${on.sql`where id = 1`}`).rejects.toMatchObject(HAS_RUN);
         expect(await start).toMatchObject({ rowsAffected: 2 });
-      });
+      }).catch(({ cause }) => cause);
+      const isRolledBack = name === "transaction" || name === "savepoint";
+      expect(outcome).toEqual(isRolledBack ? expect.objectContaining(HAS_RUN) : undefined);
+      expect(await stored()).toEqual(isRolledBack ? [1, 2] : []);
     });
   });
 

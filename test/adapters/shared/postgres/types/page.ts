@@ -137,7 +137,7 @@ ${
 
 ${table(["Type", "`@planetscale/database`", "`holdfast/planetscale`"], grouped(mysql))}
 
-The option \`cast\` changes that. A byte order mark at the beginning of a text is kept, which the
+\`connect(url, { cast })\` changes that. A byte order mark at the beginning of a text is kept, which the
 driver drops.
 `;
 }
