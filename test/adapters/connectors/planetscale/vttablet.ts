@@ -47,7 +47,9 @@ export function errorOf(error: unknown, query: string): string {
     return `syntax error at position ${position}${token && ` near '${token}'`}`;
   }
   const normalized = query.replaceAll(/'[^']*'/g, ":vtg1");
-  return `${ofMysql(errno, sqlMessage, sqlState)}: Sql: "${normalized}", BindVars: {REDACTED}`;
+  // For a reset socket mysql2 has Node's negative number, where a tablet reports a lost connection.
+  const number = errno < 0 ? 2013 : errno;
+  return `${ofMysql(number, sqlMessage, sqlState)}: Sql: "${normalized}", BindVars: {REDACTED}`;
 }
 
 /**
