@@ -175,7 +175,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
       this.#first = { owner: ownerOf(place), rows: this.#run(place) };
     }
     const first = this.#first;
-    if (first && mayShare(first.owner, owner) && !this.#isTooNarrow(first.owner, owner)) {
+    if (first && mayShare(first.owner, owner) && !this.#wantsRowsOfLogin(first.owner, owner)) {
       return first.rows;
     }
     const key = owner.connection ?? owner.settings ?? owner;
@@ -186,7 +186,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   }
 
   /** Whether the rows are a tenant's only because it came first, and an unrelated caller has asked for those of the login. */
-  #isTooNarrow(reader: SessionOwner, caller: SessionOwner): boolean {
+  #wantsRowsOfLogin(reader: SessionOwner, caller: SessionOwner): boolean {
     return caller.withoutTenant && caller.exemption !== reader.exemption &&
       !hasTenantOf(caller.settings, reader.settings) && tenantNames(this.#maker).length === 0 &&
       this.#mayRunAgain;

@@ -124,9 +124,11 @@ export function closeWhenUnreachable(client: ClientState, held: object): void {
   if (!instances) return;
   // The registry must not keep a closed client: a listener or a connector of it may refer to `held`, and then neither
   // would ever be collected.
-  const open = new Set([client]);
-  client.cancels.add(() => open.clear());
-  instances.whenUnreachable(held, () => open.forEach(closeIfIdle));
+  let open: ClientState | undefined = client;
+  client.cancels.add(() => open = undefined);
+  instances.whenUnreachable(held, () => {
+    if (open) closeIfIdle(open);
+  });
 }
 
 function closeIfIdle(client: ClientState): void {

@@ -49,7 +49,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */
   #local: AsyncLocal<Frame<S>> | undefined;
-
+  /** Whether a session has ever had other rights than the client. */
   #hadIdentity = false;
 
   constructor(runtime: Runtime) {

@@ -46,6 +46,7 @@ import {
   leavesForGood,
   mayHaveWritten,
   refuseLoss,
+  removeListeners,
   type ReservedCall,
   reservedError,
   reservedStatement,
@@ -486,8 +487,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   }
 
   protected override detach(): Lease | undefined {
-    const { connection } = this;
-    if (connection) connection.onNotification = connection.onNotice = undefined;
+    if (this.connection) removeListeners(this.connection);
     if (this.#permits) countReserved(this.#permits, -1);
     this.#stopWatching?.();
     this.#permits = undefined;

@@ -95,6 +95,12 @@ export function undoesConnectQuery(connection: Holder["connection"], { effects }
   );
 }
 
+/** The connection's next user must not call the listeners of this one. */
+export function removeListeners(connection: NonNullable<Holder["connection"]>): void {
+  connection.onNotification = undefined;
+  connection.onNotice = undefined;
+}
+
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */
 export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall): QueuedStatement {
   const { client, connection, begin, terms } = holder;

@@ -280,7 +280,7 @@ export class OwnConnection extends LeaseOwner {
       const isTaken = takes === "primary" ? this.#sent && !this.state.isPresent : takes;
       if (isTaken && lease !== this.lease) this.take(endpoint, lease);
     }
-    const loss = connection.usable && this.possibleLoss;
+    const loss = connection.usable ? this.possibleLoss : undefined;
     return loss ? this.#confirmNoLoss(loss, lease) : this.readSession(lease);
   };
 
