@@ -64,6 +64,8 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session's re
   /** A session whose write the replica has, unless it is paused. */
   async function written(db: Holdfast, isPaused = false): Promise<Session> {
     await db.discover();
+    // That settles with the primary's answer, which may come before the replica's.
+    await until(() => db.stats().endpoints[1]?.role === "replica", { what: "the replica's role" });
     const session = db.session();
     await session.query("insert into t values ($1)", [++lastId]);
     await session.bookmark();

@@ -39,6 +39,15 @@ async function run(
   return `${servedBy} ${rows[0]?.name}`;
 }
 
+/** Waits for these roles. `discover()` settles with the primary's answer, which may come before the others. */
+async function discovers(db: Holdfast, roles: readonly string[]): Promise<void> {
+  await db.discover();
+  await until(() => rolesOf(db).join() === roles.join(), {
+    what: `the roles ${roles.join()}`,
+    detail: () => rolesOf(db).join(),
+  });
+}
+
 async function reaches(db: Holdfast, wanted: string, text?: string): Promise<void> {
   await until(async () => {
     await db.discover();
@@ -66,9 +75,8 @@ describe.skipIf(missing)(
     test("gets no reads, and the warning and the errors name both databases", async () => {
       using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
       await using db = connect(wrong(), REPLICAS);
-      await db.discover();
+      await discovers(db, ["primary", "foreign"]);
       const why = 'its address leads to the database "staging", and that of "db1" to "shop"';
-      expect(rolesOf(db)).toEqual(["primary", "foreign"]);
       expect(await run(db)).toBe("db1 shop");
       expect(warn.mock.calls.join()).toContain(why);
       await expect(db.query("select 1", [], { readPreference: "secondary" })).rejects.toThrow(why);
@@ -79,16 +87,14 @@ describe.skipIf(missing)(
     test("is foreign on the primary's own server, and in the first place of the list", async () => {
       await using beside = connect([a.url("shop"), a.url("staging")], REPLICAS);
       await using reversed = connect(wrong().toReversed(), REPLICAS);
-      await Promise.all([beside.discover(), reversed.discover()]);
-      expect(rolesOf(beside)).toEqual(["primary", "foreign"]);
-      expect(rolesOf(reversed)).toEqual(["foreign", "primary"]);
+      await discovers(beside, ["primary", "foreign"]);
+      await discovers(reversed, ["foreign", "primary"]);
     });
 
     test("is foreign with postgres.js, and without declared roles", async () => {
       const endpoints = wrong().map((url, i) => ({ id: `db${i + 1}`, connector: postgresJs(url) }));
       await using db = createHoldfast({ endpoints });
-      await db.discover();
-      expect(rolesOf(db)).toEqual(["primary", "foreign"]);
+      await discovers(db, ["primary", "foreign"]);
     });
 
     test("serves reads if it is declared readOnly", async () => {
@@ -147,7 +153,7 @@ describe.skipIf(missing)(
       await db.discover();
       db.addEndpoint({ id: "copy", connector: postgres(b.url("staging")) });
       db.addEndpoint({ id: "green", role: "primary", connector: postgres(a.url("staging")) });
-      await db.discover();
+      await discovers(db, ["primary", "replica", "foreign", "foreign"]);
       expect([await run(db, WRITE), await run(db)]).toEqual(["db1 shop", "db2 shop"]);
       await db.removeEndpoint("db1");
       expect([await run(db, WRITE), await run(db)]).toEqual(["green staging", "copy staging"]);
@@ -200,10 +206,10 @@ describe.skipIf(missing)(
         );
       const first = connect(urls, { store });
       await run(first, WRITE);
-      await first.discover();
+      await discovers(first, ["primary", "foreign"]);
       await first.close();
       await using warm = connect(urls);
-      await warm.discover();
+      await discovers(warm, ["primary", "foreign"]);
       await old.stop();
       await promoted.promote();
       await using withStore = connect(urls, { store });

@@ -199,13 +199,15 @@ describe.skipIf(whyNoCluster())("a new client's read with a bookmark", () => {
   test("is not sent to a replica that the store knows to lag", async () => {
     const bookmark = await written("paused");
     const readPreference = { mode: "secondaryPreferred", maxLagMs: 100 } as const;
+    // A lag of a second is no reason to write to the store: it only goes along with another report.
     const store = await until(async () => {
       const own = memoryStore();
       await using measuring = open(undefined, { store: own, readPreference });
       await measuring.query(READ);
       await measuring.tick();
-      return (measuring.stats().endpoints[1]?.lagMs ?? 0) > 1_000 && own;
-    }, { what: "the lag" });
+      const stored = await own.sync({ v: 1, reporter: "t", seq: 1, sinceMs: 0, endpoints: [] });
+      return stored.endpoints.some(({ lag }) => (lag?.lagMs ?? 0) > 1_000) && own;
+    }, { what: "the lag in the store" });
     sent = [];
     await using db = open(undefined, { store });
     expect((await db.session({ bookmark }).query(READ)).rows).toMatchObject([{ id }]);
