@@ -9,7 +9,12 @@ export interface Report {
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
-    readonly assertionResults: readonly { readonly status: string; readonly fullName: string }[];
+    readonly message?: string;
+    readonly assertionResults: readonly {
+      readonly status: string;
+      readonly fullName: string;
+      readonly failureMessages?: readonly string[] | null;
+    }[];
   }[];
 }
 
@@ -17,12 +22,20 @@ export interface Report {
 export interface Summary {
   readonly passed: number;
   readonly failed: number;
-  /** The failed tests, each after its file, and the files that failed without a failed test. */
+  /** The failed tests, each after its file, and the files that failed without a failed test. Each has its reason. */
   readonly failures: readonly string[];
   /** The full names of the tests that were not run. */
   readonly skipped: readonly string[];
   /** The last line to print. */
   readonly line: string;
+}
+
+const MAX_REASON_LENGTH = 300;
+
+/** Adds the first line of the error, because the end of a long log may be all that is kept of it. */
+function withReason(name: string, message = ""): string {
+  const [reason] = message.split("\n", 1);
+  return reason ? `${name}: ${reason.slice(0, MAX_REASON_LENGTH)}` : name;
 }
 
 /**
@@ -39,8 +52,9 @@ export function summarise(report: Report | undefined, exitCode: number): Summary
   const failures = files.flatMap((file) => {
     const names = file.assertionResults
       .filter((test) => test.status === "failed")
-      .map((test) => `${file.name} > ${test.fullName}`);
-    return names.length === 0 && file.status === "failed" ? [file.name] : names;
+      .map((test) => withReason(`${file.name} > ${test.fullName}`, test.failureMessages?.[0]));
+    const hasFailedAlone = names.length === 0 && file.status === "failed";
+    return hasFailedAlone ? [withReason(file.name, file.message)] : names;
   });
 
   let failed = failures.length;

@@ -19,6 +19,18 @@ describe("summarise()", () => {
     const report = { testResults: [file("failed", "passed", "failed"), file("failed")] };
     expect(summarise(report, 1).failures).toEqual(["a.test.ts > test 1", "a.test.ts"]);
   });
+  test("gives the first line of each failure's error", () => {
+    const failureMessages = ["AssertionError: expected 1 to be 2\n    at a.test.ts:3"];
+    const assertionResults = [{ status: "failed", fullName: "adds", failureMessages }];
+    const testResults = [
+      { ...file("failed"), assertionResults },
+      { ...file("failed"), message: "x".repeat(1_000) },
+    ];
+    expect(summarise({ testResults }, 1).failures).toEqual([
+      "a.test.ts > adds: AssertionError: expected 1 to be 2",
+      `a.test.ts: ${"x".repeat(300)}`,
+    ]);
+  });
   test("lists skipped tests", () => {
     const report = { testResults: [file("passed", "passed", "skipped", "todo", "pending")] };
     expect(summarise(report, 0).line).toBe("1 passed, 0 failed, 3 skipped");
