@@ -39,13 +39,14 @@ async function run(
   return `${servedBy} ${rows[0]?.name}`;
 }
 
-/** Waits for these roles. `discover()` settles with the primary's answer, which may come before the others. */
-async function discovers(db: Holdfast, roles: readonly string[]): Promise<void> {
+/** The roles, once a primary and a foreign endpoint are known. `discover()` waits only for the primary. */
+async function rolesWithForeign(db: Holdfast): Promise<string[]> {
   await db.discover();
-  await until(() => rolesOf(db).join() === roles.join(), {
-    what: `the roles ${roles.join()}`,
+  await until(() => ["primary", "foreign"].every((role) => rolesOf(db).includes(role)), {
+    what: "a primary and a foreign endpoint",
     detail: () => rolesOf(db).join(),
   });
+  return rolesOf(db);
 }
 
 async function reaches(db: Holdfast, wanted: string, text?: string): Promise<void> {
@@ -75,7 +76,7 @@ describe.skipIf(missing)(
     test("gets no reads, and the warning and the errors name both databases", async () => {
       using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
       await using db = connect(wrong(), REPLICAS);
-      await discovers(db, ["primary", "foreign"]);
+      expect(await rolesWithForeign(db)).toEqual(["primary", "foreign"]);
       const why = 'its address leads to the database "staging", and that of "db1" to "shop"';
       expect(await run(db)).toBe("db1 shop");
       expect(warn.mock.calls.join()).toContain(why);
@@ -87,14 +88,14 @@ describe.skipIf(missing)(
     test("is foreign on the primary's own server, and in the first place of the list", async () => {
       await using beside = connect([a.url("shop"), a.url("staging")], REPLICAS);
       await using reversed = connect(wrong().toReversed(), REPLICAS);
-      await discovers(beside, ["primary", "foreign"]);
-      await discovers(reversed, ["foreign", "primary"]);
+      expect(await rolesWithForeign(beside)).toEqual(["primary", "foreign"]);
+      expect(await rolesWithForeign(reversed)).toEqual(["foreign", "primary"]);
     });
 
     test("is foreign with postgres.js, and without declared roles", async () => {
       const endpoints = wrong().map((url, i) => ({ id: `db${i + 1}`, connector: postgresJs(url) }));
       await using db = createHoldfast({ endpoints });
-      await discovers(db, ["primary", "foreign"]);
+      expect(await rolesWithForeign(db)).toEqual(["primary", "foreign"]);
     });
 
     test("serves reads if it is declared readOnly", async () => {
@@ -153,7 +154,9 @@ describe.skipIf(missing)(
       await db.discover();
       db.addEndpoint({ id: "copy", connector: postgres(b.url("staging")) });
       db.addEndpoint({ id: "green", role: "primary", connector: postgres(a.url("staging")) });
-      await discovers(db, ["primary", "replica", "foreign", "foreign"]);
+      await db.discover();
+      await expect.poll(() => rolesOf(db), { timeout: 15_000 })
+        .toEqual(["primary", "replica", "foreign", "foreign"]);
       expect([await run(db, WRITE), await run(db)]).toEqual(["db1 shop", "db2 shop"]);
       await db.removeEndpoint("db1");
       expect([await run(db, WRITE), await run(db)]).toEqual(["green staging", "copy staging"]);
@@ -206,10 +209,10 @@ describe.skipIf(missing)(
         );
       const first = connect(urls, { store });
       await run(first, WRITE);
-      await discovers(first, ["primary", "foreign"]);
+      expect(await rolesWithForeign(first)).toEqual(["primary", "foreign"]);
       await first.close();
       await using warm = connect(urls);
-      await discovers(warm, ["primary", "foreign"]);
+      expect(await rolesWithForeign(warm)).toEqual(["primary", "foreign"]);
       await old.stop();
       await promoted.promote();
       await using withStore = connect(urls, { store });
