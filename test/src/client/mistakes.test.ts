@@ -57,7 +57,9 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
     await db.withSession(async (session) => {
       expect(Object.keys(session)).toEqual(["sql"]);
       Object.assign(session, own, { session: 1 });
-      expect((await db.stream("select 1 as n").next()).value).toEqual({ n: 1 });
+      const stream = db.stream("select 1 as n");
+      expect((await stream.next()).value).toEqual({ n: 1 });
+      expect((await stream.next()).done).toBe(true);
       expect((await drizzle(session).execute("select 1 as n")).rows).toEqual([{ n: 1 }]);
     });
     const error = await db.query("select missing").catch((thrown) => thrown);
