@@ -8,8 +8,8 @@
  * @module
  */
 
-import { readFileSync } from "node:fs";
-import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import {
   type ChunkingContext,
   type InputOptions,
@@ -76,6 +76,21 @@ export async function bundleInto(folder: string): Promise<void> {
     // Jest refuses `import()` unless Node is started with --experimental-vm-modules.
     dynamicImportInCjs: false,
   });
+  writeRequiredFunction(folder);
+}
+
+/** For this entry `require` returns the default export, as it does for postgres.js. */
+export const REQUIRED_AS_FUNCTION = "./compat/postgres";
+
+function writeRequiredFunction(folder: string): void {
+  const name = fileNameOf(REQUIRED_AS_FUNCTION);
+  const exported = (all: string): string =>
+    `module.exports = Object.assign(${all}.default, ${all});\n`;
+  appendFileSync(join(folder, "commonjs", `${name}.cjs`), `\n${exported("exports")}`);
+  writeFileSync(
+    join(folder, "bundled", `${name}.cjs`),
+    `const all = require("./${basename(name)}.js");\n${exported("all")}`,
+  );
 }
 
 const INPUT: InputOptions = {

@@ -23,9 +23,10 @@ export function writeCommonJsTypes(folder: string): void {
     writeFileSync(file.replace(/\.ts$/, ".cts"), text);
 
   for (const file of files.filter((one) => !copied.has(one))) {
-    // Only holdfast/pg has a default. attw does not follow `export *`, and takes the default for the only export.
-    const names = /\bas default\b/.test(readFileSync(file, "utf8"))
-      ? ["*", "{ default, Pool }"]
+    // attw does not follow `export *`, and would take a default for the only export: so one more is named.
+    const text = readFileSync(file, "utf8"), other = /\b(?:Pool|PostgresError)\b/.exec(text)?.[0];
+    const names = /\bas default\b|^export default\b/m.test(text)
+      ? ["*", `{ default, ${other} }`]
       : ["*"];
     const from = `"./${basename(file, ".d.ts")}.js"`;
     write(file, names.map((name) => `${IGNORE}export ${name} from ${from};\n`).join(""));

@@ -9,6 +9,7 @@ import { UsageError } from "./errors.ts";
 import type { Holdfast } from "./holdfast.ts";
 import { type Row, withCount } from "./model/result.ts";
 import { hasTenantOf, tenantNames } from "./model/session-settings.ts";
+import type { Sql } from "./options/statement.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import type { Session } from "./session.ts";
 import { reportRefused } from "./sessions/deferred-call.ts";
@@ -61,7 +62,7 @@ export function lazySql(db: Holdfast | Session | Transaction | ReservedConnectio
     );
   }
   const tag = <T>(strings: TemplateStringsArray, ...values: readonly unknown[]): LazyStatement<T> =>
-    new Statement<T>(template(strings, ...values), db);
+    new Statement(template(strings, ...values), db, countedRows<T>);
   return Object.assign(tag, sql as Pick<SqlTag, keyof SqlTag>, reportingHelpers(ownerOf(db)));
 }
 
@@ -86,7 +87,31 @@ function reportingHelpers(owner: SessionOwner): object | undefined {
   };
 }
 
-type Handle = Parameters<typeof lazySql>[0];
+/** What a statement is made on. */
+export type Handle = Parameters<typeof lazySql>[0];
+
+/** Runs a statement where the rules for tenants have placed it. */
+type Send<T> = (handle: Handle, statement: Sql, params?: readonly unknown[]) => Promise<T>;
+
+/** A statement as those of `lazySql`, with the result that `send` gives it. For the entries that stand in for a driver. */
+export function lazyStatement<T>(
+  text: SqlFragment,
+  db: Handle,
+  send: Send<T>,
+): Promise<T> & SqlFragment {
+  return new Statement(text, db, send);
+}
+
+async function countedRows<T>(
+  handle: Handle,
+  statement: Sql,
+  params?: readonly unknown[],
+): Promise<RowList<T>> {
+  const { rows, rowsAffected } = await handle.query(statement, params);
+  // A copy, because a connector may give several results the same list.
+  const counted: unknown = withCount([...rows], rowsAffected > 0 ? rowsAffected : rows.length);
+  return counted as RowList<T>; // rows are not validated
+}
 
 /** Not `instanceof`: the client may be of another copy of the package. */
 function isClient(handle: Handle): handle is Holdfast {
@@ -97,21 +122,23 @@ function ownerOf(handle: Handle): SessionOwner {
   return (isClient(handle) ? handle["~current"]() : handle)["~statementOwner"];
 }
 
-class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragment {
+class Statement<T> extends OwnedFragment implements Promise<T>, LazyFragment {
   /** It is the client only if the statement was made in no session. */
   readonly #handle: Handle;
   /** The current session when it was made. */
   readonly #madeIn: Session | undefined;
   readonly #maker: SessionOwner;
+  readonly #send: Send<T>;
   /** Whether the application has said as whom it runs: by the argument of `lazySql`, or by `withoutTenant`. */
   readonly #isBound: boolean;
-  #first: { readonly owner: SessionOwner; readonly rows: Promise<RowList<T>> } | undefined;
+  #first: { readonly owner: SessionOwner; readonly rows: Promise<T> } | undefined;
   /** The results for other tenants, each for as long as its session or transaction exists. */
-  #reruns: WeakMap<object, Promise<RowList<T>>> | undefined;
+  #reruns: WeakMap<object, Promise<T>> | undefined;
 
-  constructor(text: SqlFragment, db: Handle) {
+  constructor(text: SqlFragment, db: Handle, send: Send<T>) {
     const maker = ownerOf(db);
     super(text, maker);
+    this.#send = send;
     this.#maker = maker;
     this.#madeIn = maker.client.currentSession?.get() as Session | undefined;
     this.#handle = isClient(db) ? this.#madeIn ?? db : db;
@@ -123,8 +150,8 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- awaiting it is what runs it
-  then<A = RowList<T>, B = never>(
-    onRows?: ((rows: RowList<T>) => A | PromiseLike<A>) | null,
+  then<A = T, B = never>(
+    onRows?: ((rows: T) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     return this.#result().then(onRows, onError);
@@ -132,11 +159,11 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
 
   catch<B = never>(
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
-  ): Promise<RowList<T> | B> {
+  ): Promise<T | B> {
     return this.#result().catch(onError);
   }
 
-  finally(onSettled?: (() => void) | null): Promise<RowList<T>> {
+  finally(onSettled?: (() => void) | null): Promise<T> {
     return this.#result().finally(onSettled);
   }
 
@@ -146,13 +173,13 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   }
 
   /** Returned by a transaction's function, it is a part of that transaction, in each of its attempts. */
-  startIn(tx: Transaction): Promise<RowList<T>> {
+  startIn(tx: Transaction): Promise<T> {
     const connection = this.#first?.owner.connection;
     if (connection !== undefined && connection !== ownerOf(tx).connection) this.#first = undefined;
     return this.#rowsFor(tx, tx);
   }
 
-  #result(): Promise<RowList<T>> {
+  #result(): Promise<T> {
     const handle = this.#handle, maker = this.#maker, first = this.#first;
     // A transaction that has returned the statement may have run it for another tenant.
     const hasOwnRows = !first || hasTenantOf(maker.settings, first.owner.settings);
@@ -169,7 +196,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
   }
 
   /** @param place where it runs if it has not run yet, and the caller is no other tenant */
-  #rowsFor(caller: Handle, place: Handle): Promise<RowList<T>> {
+  #rowsFor(caller: Handle, place: Handle): Promise<T> {
     const owner = ownerOf(caller), maker = this.#maker;
     if (!this.#first && (hasTenantOf(owner.settings, maker.settings) || mayShare(maker, owner))) {
       this.#first = { owner: ownerOf(place), rows: this.#run(place) };
@@ -198,7 +225,7 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     return !this.#isBound && isPureRead(planFor(plans, text, dialect).classification);
   }
 
-  async #runAgain(caller: Handle): Promise<RowList<T>> {
+  async #runAgain(caller: Handle): Promise<T> {
     if (!this.#mayRunAgain) {
       throw new UsageError(
         "This sql`…` was made or has run with another role or other settings, so its result is not for this session. " +
@@ -208,21 +235,18 @@ class Statement<T> extends OwnedFragment implements LazyStatement<T>, LazyFragme
     return await this.#run(caller);
   }
 
-  async #run(handle: Handle): Promise<RowList<T>> {
+  async #run(handle: Handle): Promise<T> {
     const owner = ownerOf(handle), maker = this.#maker;
-    let query = () => handle.query(this);
+    let query = () => this.#send(handle, this);
     if (this.#leavesSessionFor(owner)) {
       // The statements that are nested in it leave that session too.
       const { text, params } = render(this, maker.client.dialect, maker);
-      query = () => handle.query(text, params);
+      query = () => this.#send(handle, text, params);
     } else if (owner.connection !== undefined && this.#madeIn !== undefined) {
       // A pinned connection refuses a statement by the settings of the current session (`settingsGuard`).
       query = inSession(owner.client, query, this.#madeIn);
     }
-    const { rows, rowsAffected } = await query();
-    // A copy, because a connector may give several results the same list.
-    const counted: unknown = withCount([...rows], rowsAffected > 0 ? rowsAffected : rows.length);
-    return counted as RowList<T>; // rows are not validated
+    return await query();
   }
 
   /** Whether it runs for another tenant than that of the session in which it was made, without that session's settings. */

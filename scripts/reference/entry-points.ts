@@ -6,7 +6,7 @@
  */
 
 import { entries } from "../api.ts";
-import { fileNameOf } from "../bundle.ts";
+import { fileNameOf, REQUIRED_AS_FUNCTION } from "../bundle.ts";
 
 /** The text of `package.json` with current `exports` and `typesVersions`. */
 export function withExports(text: string): string {
@@ -35,6 +35,7 @@ export function withPaths(text: string): string {
 /** The order matters: a resolver takes the first condition that matches. */
 function conditionsOf(name: string, source: string): object {
   const esm = `./dist/bundled/${fileNameOf(name)}.js`;
+  const required = name === REQUIRED_AS_FUNCTION ? esm.replace(/\.js$/, ".cjs") : esm;
   // Bun does not build a package that it installs from Git, so it needs the sources.
   const unbuilt = { "types@>=5": source, bun: source };
   return {
@@ -42,9 +43,9 @@ function conditionsOf(name: string, source: string): object {
       types: builtPath(source, ".d.cts"),
       ...unbuilt,
       // Node, bundlers and wrangler can `require` an ES module, and get the same copy as with `import`.
-      "module-sync": esm,
-      module: esm,
-      workerd: esm,
+      "module-sync": required,
+      module: required,
+      workerd: required,
       default: `./dist/commonjs/${fileNameOf(name)}.cjs`,
     },
     types: builtPath(source, ".d.ts"),

@@ -29,7 +29,7 @@ import { fullPoolAdvice } from "../outcomes/full-pool-advice.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import { atAddress } from "../outcomes/address.ts";
-import { causeOf, detailsOfFailure } from "../outcomes/error-details.ts";
+import { causeOf, detailsOfFailure, withFailure } from "../outcomes/error-details.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import { detailsOfLastError, lastErrorOf, mainError } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -80,12 +80,15 @@ export function toError(
     return new UsageError(OTHER_REQUEST, facts);
   }
   if (facts.executed === "unknown" && operation.safety === "write" && kind !== "aborted") {
-    return ambiguousWriteError(operation, last, facts);
+    return withFailure(ambiguousWriteError(operation, last, facts), reported);
   }
   // A session that made itself read-only is refused the same way on a primary.
   const isReadOnlySession = kind === "readOnly" &&
     (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary");
-  return isReadOnlySession ? last.queryError(facts) : errorOfKind(operation, last, facts, because);
+  const error = isReadOnlySession
+    ? last.queryError(facts)
+    : errorOfKind(operation, last, facts, because);
+  return withFailure(error, reported);
 }
 
 function describeAttempt(

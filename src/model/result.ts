@@ -58,9 +58,10 @@ export type MayDecode = "all" | "exceptDates";
 /** A row of a `raw` result: the texts as the database wrote them, `null` for NULL, in the order of `fields`. */
 export type RawRow = readonly (string | null)[];
 
-/** How the values of a caller of the HTTP API differ from a connector's own (`adapters/shared/api-format/`). */
+/** How a caller's values differ from a connector's own: those of the HTTP API, or of `holdfast/compat/postgres`. */
 export interface ValueFormat {
-  readonly name: "json" | "typed";
+  /** By which a pool object finds a format of the HTTP API. */
+  readonly name?: "json" | "typed";
   /** Replaces parameters before their types are known. */
   readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
   /** A parameter's text for its type, or a domain's base type. `undefined` leaves it to the connector. */

@@ -8,7 +8,7 @@ import type { RequestIdentity } from "../sessions/session-context.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
 import type { Isolate } from "../call/state.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { MayDecode, Result, RowMode } from "../model/result.ts";
+import type { MayDecode, Result, RowMode, ValueFormat } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Intent } from "../model/statement.ts";
 import { DRAWN, TOKEN_FORM } from "../model/token.ts";
@@ -71,6 +71,8 @@ export interface QueryOptions {
   readonly mayDecode?: MayDecode;
   /** @internal For the HTTP API. Not enumerable. */
   readonly limit?: ResultLimit | undefined;
+  /** @internal For `holdfast/compat/postgres`. Not enumerable. */
+  readonly values?: ValueFormat | undefined;
   /**
    * `false`: the statement does not stay prepared on its connection, so the server plans it again each time,
    * for the parameters of that call. Only `holdfast/postgres` prepares statements.
@@ -261,11 +263,12 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
 
 /** Those of the checked options that are for the driver. A copy, because the caller may change its object. */
 export function driverOptions(given: QueryOptions): DriverOptions | undefined {
-  const { raw, rowMode, mayDecode, limit, prepare } = given;
+  const { raw, rowMode, mayDecode, limit, values, prepare } = given;
   let options: DriverOptions | undefined;
   if (raw === true) options = { raw, mayDecode };
   if (rowMode !== undefined) options = { ...options, rowMode };
   if (limit !== undefined) options = { ...options, limit };
+  if (values !== undefined) options = { ...options, values };
   if (prepare === false) options = { ...options, mayStay: false };
   return options;
 }

@@ -38,6 +38,15 @@ export function causeOf(failure: Failure | undefined, secrets?: Secrets): Error 
     : new QueryError(message, fields.sqlState, {}, fields);
 }
 
+/** The key of an error's function that returns its failure. As a field, the failure would be printed and cloned. */
+export const FAILURE: unique symbol = Symbol.for("holdfast.failure");
+
+/** Keeps the server's report with its values, for the entries that throw the errors of another driver. */
+export function withFailure<E extends Error>(error: E, failure: Failure | undefined): E {
+  if (failure?.origin !== "server") return error;
+  return Object.defineProperty(error, FAILURE, { value: () => failure });
+}
+
 /** The details of an error, for another error that replaces it. */
 export function detailsOfError(
   { sqlState, severity, routine, where, networkCode }: ReportedErrorFields,

@@ -121,7 +121,7 @@ export interface RunOptions {
   readonly settings?: SessionSettings | undefined;
   /** @internal A connector may ignore it. */
   readonly limit?: ResultLimit | undefined;
-  /** @internal In place of `limit.values`, where a pool proxy runs the statement without its limit. */
+  /** @internal In place of `limit.values`, for a statement without a limit. */
   readonly values?: ValueFormat | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
   readonly clearsSession?: boolean | undefined;

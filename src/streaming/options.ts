@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ValueFormat } from "../model/result.ts";
 import { checkedOptions, type QueryOptions } from "../options/call.ts";
 import { readReserve } from "../options/reserve.ts";
 
@@ -21,7 +22,10 @@ export interface TransferOptions
 }
 
 /** The options of `stream()`. */
-export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw" | "rowMode"> {}
+export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw" | "rowMode"> {
+  /** @internal Not enumerable. */
+  readonly values?: ValueFormat | undefined;
+}
 
 /** The options of a stream on a reserved connection. */
 export type ReservedStreamOptions = Omit<StreamOptions, "intent" | "bulk" | "readPreference">;

@@ -51,7 +51,7 @@ export function stream<R>(
   const call = {
     text,
     params: [...values],
-    options: driverOptions({ ...options, limit: host.limit }),
+    options: driverOptions({ ...options, limit: host.limit, values: given.values }),
   };
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;

@@ -14,7 +14,9 @@ import type { ClientGroup } from "./client-group.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ChunkReader, ClientSocket, isCopyStream, runCopyStream } from "./streams.ts";
-import { type Source, toMs } from "./config/owned-client.ts";
+import { pgFields } from "../../shared/query-builders/pg-error-fields.ts";
+import { toMs } from "../../shared/query-builders/session.ts";
+import type { Source } from "./config/owned-client.ts";
 import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
 import {
   type BoundStatement,
@@ -25,7 +27,7 @@ import {
   type RunResult,
   throwLater,
 } from "./messages.ts";
-import { fieldsOf, toPgError } from "./to-pg-error.ts";
+import { toPgError } from "./to-pg-error.ts";
 
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
@@ -271,7 +273,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       length: message.length,
       message,
       name: "notice",
-      ...fieldsOf(report, code),
+      ...pgFields(report, code),
     });
   }
 

@@ -13,7 +13,8 @@ import {
   type QueryError,
   UnavailableError,
 } from "../../../src/errors.ts";
-import type { Failure, ServerReport } from "../../../src/model/failure.ts";
+import type { Failure } from "../../../src/model/failure.ts";
+import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-error-fields.ts";
 
 /** The exact message of `pg` for a lost connection, because libraries match on it. */
 export const LOST = "Connection terminated unexpectedly";
@@ -53,30 +54,7 @@ function databaseError(
   cause: Error,
 ): Error {
   const error = new pg.DatabaseError(message, message.length, "error");
-  return Object.assign(error, fieldsOf({ severity: "ERROR", ...report }, code), { cause });
-}
-
-/** The fields of an error or a notice, as `pg` names and orders them. */
-export function fieldsOf(report: PartialServerReport, code: string | undefined): object {
-  const { severity, detail, hint, internalQuery, where, schema, table, column } = report;
-  return {
-    severity,
-    code,
-    detail,
-    hint,
-    position: report.position?.toString(),
-    internalPosition: report.internalPosition?.toString(),
-    internalQuery,
-    where,
-    schema,
-    table,
-    column,
-    dataType: report.dataType,
-    constraint: report.constraint,
-    file: report.file,
-    line: report.line?.toString(),
-    routine: report.routine,
-  };
+  return Object.assign(error, pgFields({ severity: "ERROR", ...report }, code), { cause });
 }
 
 export function isUsageError(error: unknown): boolean {
@@ -86,10 +64,6 @@ export function isUsageError(error: unknown): boolean {
 export function isTimeout(error: unknown): error is HoldfastError {
   return isHoldfastError(error) && error.kind === "timeout";
 }
-
-type PartialServerReport = {
-  readonly [Name in keyof ServerReport]?: ServerReport[Name] | undefined;
-};
 
 /** Returns the `QueryError` that holds the server's message: either the error itself or its cause. */
 function queryErrorIn(error: HoldfastError): QueryError | undefined {

@@ -9,6 +9,11 @@ import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
 /** The longest delay that `setTimeout` accepts, almost 25 days. */
 export const MAX_TIMEOUT_MS = 2_147_483_647;
 
+/** Other drivers pass a duration to `setTimeout`, which also takes a text or a fraction. */
+export function toMs(value: unknown): number {
+  return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
+}
+
 /**
  * Throws a `UsageError` unless `db` is a holdfast client or session. Other drivers accept a URL, options or a `pg` pool
  * in this position, so passing one is a likely mistake.

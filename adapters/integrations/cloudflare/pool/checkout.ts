@@ -26,7 +26,7 @@ import { TYPED_FORMAT } from "../../../shared/api-format/typed-format.ts";
  */
 const WATCH_AFTER_MS = 500;
 
-const FORMATS: Readonly<Record<ValueFormat["name"], ValueFormat>> = {
+const FORMATS: Readonly<Record<NonNullable<ValueFormat["name"]>, ValueFormat>> = {
   json: CLONEABLE_JSON_FORMAT,
   typed: TYPED_FORMAT,
 };

@@ -13,7 +13,8 @@ import type { SharedWrites } from "../../../../src/sessions/causal-session.ts";
 import { connectWith, type Driver } from "../../../../src/entries/connect.ts";
 import type { Connector } from "../../../../src/ports/connector.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
-import { MAX_TIMEOUT_MS } from "../../../shared/query-builders/session.ts";
+import { recentEntry } from "../../../shared/query-builders/config-key.ts";
+import { toMs } from "../../../shared/query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
 import {
   destinationKey,
@@ -69,7 +70,7 @@ const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
   const key = sharingKey(server);
-  const entry = entryOf(shared, key, () => createShared(detached(server), key));
+  const entry = recentEntry(shared, key, () => createShared(detached(server), key), MAX_ENTRIES);
   entry.users++;
   return {
     db: entry.db,
@@ -112,10 +113,11 @@ function create(current: () => Server, countClients?: () => number): Owned {
       timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
     },
   });
-  const written = entryOf(
+  const written = recentEntry(
     writes,
     `${host}:${port}/${database}`,
     () => ({ count: 0, hasWarned: false }),
+    MAX_ENTRIES,
   );
   const { bookmarks, client } = db["~sessionOfTools"]["~parts"];
   if (bookmarks !== undefined) bookmarks.own.shared = written;
@@ -153,24 +155,10 @@ function optionsOf({ config, resolved }: Server): GroupOptions {
   };
 }
 
-/** `pg` passes a duration to `setTimeout`, which also takes a text or a fraction. */
-export function toMs(value: unknown): number {
-  return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
-}
-
 /** Inside a session `db.close()` would leave the client open. */
 function close(db: Holdfast): Promise<void> {
   const current = db["~scoped"]();
   return current.get() === undefined ? db.close() : current.run(undefined, () => db.close());
-}
-
-function entryOf<Entry>(map: Map<string, Entry>, key: string, create: () => Entry): Entry {
-  const entry = map.get(key) ?? create();
-  map.delete(key);
-  map.set(key, entry);
-  const [oldest = key] = map.keys();
-  if (map.size > MAX_ENTRIES) map.delete(oldest);
-  return entry;
 }
 
 const DIFFERS =

@@ -14,6 +14,7 @@ import { createHash } from "node:crypto";
 import type { ClientOptions } from "../../../connectors/postgres/connect.ts";
 import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
 import type { HoldfastPgOptions } from "../client-group.ts";
+import { configKey } from "../../../shared/query-builders/config-key.ts";
 
 /** Read once, because an application may replace `pg.Client` with our subclass. */
 export const PgClient: typeof pg.Client = pg.Client;
@@ -139,12 +140,6 @@ function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> 
   });
 }
 
-/** Deeper objects are compared by identity, which also ends a cycle. */
-const MAX_DEPTH = 6;
-
-const ids = new WeakMap<object, number>();
-let lastId = 0;
-
 /** A key for the database and the startup settings of a configuration. It ignores credentials and certificates. */
 export function destinationKey({ config, resolved }: Server): string {
   const { host, port } = resolved;
@@ -159,30 +154,13 @@ export function sharingKey(server: Server): string {
   return keyOf([
     [destinationKey(server), user, password, ssl, sslNegotiation, config.enableChannelBinding],
     [config.keepAlive, config.keepAliveInitialDelayMillis, config.connectionTimeoutMillis],
-    [describe(store, 0), describe(tracer, 0)],
+    [configKey(store, 0), configKey(tracer, 0)],
     options,
   ]);
 }
 
 function keyOf(parts: readonly unknown[]): string {
-  return createHash("sha256").update(describe(parts, MAX_DEPTH)).digest("base64");
-}
-
-/**
- * Serializes a value for a key: plain data by content, because Sequelize copies it for each client; the rest by identity.
- */
-function describe(value: unknown, depth: number): string {
-  if (typeof value === "string" || value instanceof Uint8Array) return JSON.stringify(value);
-  if (Object(value) !== value) return String(value);
-  const object = value as Record<string, unknown>;
-  const prototype = Reflect.getPrototypeOf(object);
-  const isPlain = Array.isArray(value) || prototype === null || prototype === Object.prototype;
-  if (isPlain && depth > 0) {
-    const fields = Object.getOwnPropertyNames(object).sort();
-    return `{${fields.map((name) => `${name}:${describe(object[name], depth - 1)}`).join()}}`;
-  }
-  if (!ids.has(object)) ids.set(object, ++lastId);
-  return `#${ids.get(object)}`;
+  return createHash("sha256").update(configKey(parts)).digest("base64");
 }
 
 /** The field `holdfast` of a configuration: replicas, and the options of `connect()`. */

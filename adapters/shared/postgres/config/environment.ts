@@ -61,7 +61,7 @@ export function defaultsFor(
   ];
   return names.filter((name) => !conninfo.has(name)).flatMap((name) => {
     const variable = SHORTER[name] ?? `PG${name.replaceAll("_", "").toUpperCase()}`;
-    const value = read(variable);
+    const value = readVariable(variable);
     // libpq ignores a missing file.
     const isMissing = !value || (name in FILES && value !== "system" && !readFile(value));
     return isMissing ? [] : [{ name, value, variable }];
@@ -73,9 +73,9 @@ export type Login = Readonly<Record<"user" | "password", string | undefined>>;
 
 /** Fills in the user, password and database from the current environment. Throws a `Failure` if they are invalid. */
 export function accountOf(login: Login, given: string | undefined): Account {
-  const user = login.user || read("PGUSERNAME") || read("PGUSER") || systemUser();
-  const password = login.password || read("PGPASSWORD") || "";
-  const database = given || read("PGDATABASE") || user;
+  const user = login.user || readVariable("PGUSERNAME") || readVariable("PGUSER") || systemUser();
+  const password = login.password || readVariable("PGPASSWORD") || "";
+  const database = given || readVariable("PGDATABASE") || user;
   if (user !== "" && !`${user}${password}`.includes("\0")) return { user, password, database };
   const message = user === ""
     ? "There is no user to log in as: name one in the URL, or in PGUSER (Deno: with --allow-env=PGUSER)"
@@ -89,10 +89,11 @@ function systemUser(): string {
   } catch {
     // A container's user may have no entry in /etc/passwd.
   }
-  return read("USERNAME") || read("USER") || read("LOGNAME") || "";
+  return readVariable("USERNAME") || readVariable("USER") || readVariable("LOGNAME") || "";
 }
 
-function read(variable: string): string | undefined {
+/** `undefined` also where Deno would ask for permission. */
+export function readVariable(variable: string): string | undefined {
   return isGranted({ name: "env", variable }) ? process.env[variable] : undefined;
 }
 

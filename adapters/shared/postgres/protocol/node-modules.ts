@@ -6,6 +6,7 @@
  */
 
 import type * as crypto from "node:crypto";
+import type * as fs from "node:fs";
 import Module from "node:module";
 import type * as net from "node:net";
 import type * as os from "node:os";
@@ -18,6 +19,7 @@ interface NodeModules {
     typeof crypto,
     "createHash" | "createHmac" | "pbkdf2Sync" | "randomBytes" | "X509Certificate"
   >;
+  fs: Pick<typeof fs, "readFileSync">;
   net: Pick<typeof net, "connect">;
   os: Pick<typeof os, "userInfo">;
   process: NodeJS.Process;

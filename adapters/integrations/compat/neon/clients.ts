@@ -1,0 +1,131 @@
+/**
+ * The holdfast client of a request. Requests with the same address, token and options of `fetch` share one, whichever
+ * call of `neon()` they come from. It holds no connection, so nobody has to close it.
+ *
+ * @module
+ */
+
+import { type Connector, type Holdfast, UsageError } from "../../../../mod.ts";
+import { messageOf } from "../../../../src/model/failure.ts";
+import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.ts";
+import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
+import { type KnownAddress, knownAddress, waitOptions } from "../known-address.ts";
+import { NeonDbError } from "./errors.ts";
+import type { HTTPQueryOptions, Provided } from "./types.ts";
+
+/** The settings of all requests. */
+export interface NeonConfig {
+  /** The URL of Neon's SQL API, or a function that makes it of the database's host. */
+  fetchEndpoint:
+    | string
+    | ((host: string, port: number | string, options?: { jwtAuth?: boolean }) => string);
+  /** Replaces the global `fetch`. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- each runtime and library declares its own `fetch`
+  fetchFunction: any;
+  /** A function in this field gets the types of its parameters. It has no effect. */
+  wsProxy?: string | ((host: string, port: number | string) => string) | undefined;
+  /** The settings of WebSockets have no effect, because `neon()` opens none. */
+  [setting: string]: unknown;
+}
+
+/** The settings of all requests. They are not those of the `neonConfig` that Neon's driver exports. */
+export const neonConfig: NeonConfig = {
+  fetchEndpoint: (host, _port, { jwtAuth = false } = {}) =>
+    `https://${host.replace(/^[^.]+\./, jwtAuth ? "apiauth." : "api.")}/sql`,
+  fetchFunction: undefined,
+};
+
+type Options = HTTPQueryOptions<boolean, boolean>;
+
+/** The options that replace a part of the connection string, and that part. */
+export const URL_PARTS = {
+  user: "username",
+  username: "username",
+  password: "password",
+  host: "hostname",
+  hostname: "hostname",
+  port: "port",
+  database: "pathname",
+} as const;
+
+/** An evicted client is closed by the garbage collector (our choice). */
+const MAX_CLIENTS = 64;
+/** The driver has no limit. This is the highest `pool.max`. */
+const MAX_REQUESTS = 10_000;
+
+const clients = new Map<string, Holdfast>();
+
+/** Calls the functions among the options, as the driver does for each request. */
+export async function clientOf(options: Options): Promise<[Holdfast, KnownAddress]> {
+  const url = await urlOf(options);
+  const token = await resolve(options.authToken).catch((cause: unknown) => {
+    throw new NeonDbError(`Error getting auth token: ${messageOf(cause)}`, { cause });
+  });
+  if (options.authToken !== undefined && !token) {
+    throw new UsageError(
+      "authToken is empty, so the statement would have the rights of the password. Leave the option out if that is meant",
+    );
+  }
+  const { fetchEndpoint } = neonConfig;
+  const sqlUrl = typeof fetchEndpoint === "function"
+    ? fetchEndpoint(url.hostname, url.port, { jwtAuth: token !== undefined })
+    : fetchEndpoint;
+  const { signal: _, ...init } = options.fetchOptions ?? {};
+  const address = knownAddress(`${sqlUrl} ${url.href}`);
+  const create = (): Holdfast => {
+    const connector = neon({
+      url: url.href,
+      sqlUrl,
+      ...token && { authToken: token },
+      fetch: fetchWith(init),
+    });
+    return connect(overHttp(connector), { pool: { max: MAX_REQUESTS }, ...waitOptions(address) });
+  };
+  return [
+    recentEntry(clients, configKey([url.href, sqlUrl, token, init]), create, MAX_CLIENTS),
+    address,
+  ];
+}
+
+function fetchWith(init: RequestInit): (url: string, own: RequestInit) => Promise<Response> {
+  return (url, own) =>
+    (neonConfig.fetchFunction as typeof fetch ?? fetch)(url, { ...own, ...init });
+}
+
+/** The connector would open a WebSocket for a text that it may not prepare, such as `call` without parameters. */
+function overHttp(connector: NeonConnector): Connector {
+  return {
+    ...connector,
+    renew: () => overHttp(connector.renew()),
+    async connect(options) {
+      const connection = await connector.connect(options);
+      const run = connection.run.bind(connection);
+      connection.run = (text, params, how) => run(text, params, { ...how, prepare: true });
+      return connection;
+    },
+  };
+}
+
+async function resolve<T>(value: Provided<T> | undefined): Promise<T | undefined> {
+  return typeof value === "function" ? await (value as () => Promise<T>)() : value;
+}
+
+async function urlOf(options: Options): Promise<URL> {
+  const given = await resolve(options.connectionString) ?? "postgresql://-";
+  if (!URL.canParse(given)) {
+    throw new NeonDbError("Database connection string provided to neon() is not a valid URL");
+  }
+  const url = new URL(given);
+  for (const [name, part] of Object.entries(URL_PARTS)) {
+    const value = options[name as keyof typeof URL_PARTS];
+    if (value !== undefined) url[part] = String(await resolve<string | number>(value) ?? url[part]);
+  }
+  // Neon's proxy ignores the settings among the parameters, and the connector would apply them.
+  const endpoint = /\b(?:endpoint|project)=\S+/.exec(url.searchParams.get("options") ?? "")?.[0];
+  const name = url.searchParams.get("application_name");
+  url.search = new URLSearchParams({
+    ...endpoint && { options: endpoint },
+    ...name && { application_name: name },
+  }).toString();
+  return url;
+}

@@ -1,0 +1,35 @@
+/**
+ * Errors in the form of Neon's driver. holdfast's error is their `cause`.
+ *
+ * @module
+ */
+
+import { isHoldfastError } from "../../../../mod.ts";
+import { type PgErrorFields, pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
+import { serverErrorOf } from "../statements.ts";
+
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- `toNeonError` assigns the fields
+export interface NeonDbError extends PgErrorFields {
+  /** Why there is no response: the error of the network, or the reason of a signal. */
+  sourceError: Error | undefined;
+}
+
+/** A statement has failed. `code` is PostgreSQL's, and `findHoldfastError(error)` says whether a write ran. */
+export class NeonDbError extends Error {
+  override readonly name = "NeonDbError";
+}
+
+/** The mistakes of a program, and what its own functions throw, stay as they are. */
+export function toNeonError(error: unknown): unknown {
+  if (!isHoldfastError(error) || ["USAGE", "OPTION"].includes(error.code)) return error;
+  const ofServer = serverErrorOf(error);
+  const isUnanswered = ofServer === undefined && error.code !== "QUERY" &&
+    error.code !== "PARAMETER";
+  const message = isUnanswered
+    ? `Error connecting to database: ${error.message}`
+    : (ofServer ?? error).message;
+  return Object.assign(new NeonDbError(message, { cause: error }), {
+    ...pgFields(ofServer ?? {}, ofServer?.code),
+    sourceError: isUnanswered ? error.cause ?? error : undefined,
+  });
+}

@@ -1,0 +1,30 @@
+/**
+ * `holdfast/compat/neon`: the function `neon()` of `@neondatabase/serverless`, with holdfast's retries and waits.
+ *
+ * ```ts
+ * import { neon } from "holdfast/compat/neon"; // was: "@neondatabase/serverless"
+ *
+ * const sql = neon("postgres://app@ep-main.eu-central-1.aws.neon.tech/shop");
+ * const [user] = await sql`select name from users where id = ${1}`;
+ * ```
+ *
+ * @module
+ */
+
+import { leftOut } from "../statements.ts";
+
+export { type NeonConfig, neonConfig } from "./clients.ts";
+export { NeonDbError } from "./errors.ts";
+export { neon } from "./neon.ts";
+export type * from "./types.ts";
+export { types } from "./values.ts";
+
+const USE_PG = 'Use that of "holdfast/pg", which takes connect(url) of "holdfast/neon"';
+
+/** Is left out, and throws: use the `Pool` of `holdfast/pg`. */
+export const Pool: new (...config: unknown[]) => never = /* @__PURE__ */ leftOut(
+  "Pool",
+  USE_PG,
+) as never;
+/** Is left out, and throws: use the `Client` of `holdfast/pg`. */
+export const Client: typeof Pool = /* @__PURE__ */ leftOut("Client", USE_PG) as never;

@@ -1,0 +1,252 @@
+/**
+ * `neon()`: the tag, its statements, and how they are sent.
+ *
+ * @module
+ */
+
+import {
+  type Holdfast,
+  type Isolation,
+  type RawRow,
+  type Result,
+  type Session,
+  UsageError,
+} from "../../../../mod.ts";
+import { lazyStatement } from "../../../../src/lazy-sql.ts";
+import { readSql } from "../../../../src/options/statement.ts";
+import { raw } from "../../../../src/statement/tag/compose.ts";
+import {
+  checkedText,
+  fragment,
+  type SqlFragment,
+  withRewrite,
+} from "../../../../src/statement/tag/fragment.ts";
+import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
+import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
+import { clientOf, URL_PARTS } from "./clients.ts";
+import { toNeonError } from "./errors.ts";
+import type { HTTPTransactionOptions, NeonQueryFunction, UnsafeRawSql } from "./types.ts";
+import { parameterText, resultOf } from "./values.ts";
+
+type Options = HTTPTransactionOptions<boolean, boolean>;
+
+/** What `neon()` was given. */
+interface Source {
+  readonly db: Holdfast | Session | undefined;
+  readonly options: Options;
+}
+
+/** A template, or a text with the values of its placeholders. */
+interface QueryData {
+  readonly text: SqlFragment;
+  readonly params?: readonly unknown[] | undefined;
+}
+
+/**
+ * Returns the tag of Neon's driver. In place of the connection string it takes a holdfast client or session, which
+ * brings its replicas, store and sessions.
+ */
+export function neon<Arrays extends boolean = false, Full extends boolean = false>(
+  target: string | Holdfast | Session | HTTPTransactionOptions<Arrays, Full>,
+  options?: HTTPTransactionOptions<Arrays, Full>,
+): NeonQueryFunction<Arrays, Full> {
+  const db = clientIn(target);
+  const given = typeof target === "string"
+    ? { connectionString: target, ...options }
+    : db
+    ? options
+    : target;
+  const source: Source = { db, options: { ...given as Options } };
+  const { connectionString, host, hostname } = source.options;
+  if (!(db || connectionString || host || hostname)) {
+    // The driver fails with the first statement too, so a module can be loaded for a build without its environment.
+    source.options.connectionString = () => {
+      throw new UsageError(
+        "No database connection string was provided to neon(). Is its variable set?",
+      );
+    };
+  }
+  function sql(strings: TemplateStringsArray, ...values: unknown[]): Statement {
+    if (!Array.isArray(strings?.raw)) {
+      throw new UsageError(
+        'This function can be called only as a tagged-template function: write sql`… ${value}`, or sql.query("… $1", [value])',
+      );
+    }
+    return new Statement(source, { text: fragment(strings.map(checkedText), values.map(partOf)) });
+  }
+  const members = {
+    query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
+      // That is how Drizzle calls it. Its dates depend on parsers that it sets on Neon's own driver.
+      if (typeof this !== "function" && own?.fullResults === true && "arrayMode" in own) {
+        throw new UsageError(
+          'holdfast/compat/neon does not work under drizzle-orm/neon-http. Use drizzle(connect(url)) of "holdfast/drizzle" and "holdfast/neon"',
+        );
+      }
+      return new Statement(source, { text: raw(text), params: params ?? [] }, own);
+    },
+    unsafe: (text: string) => new Unsafe(text),
+    async transaction(statements: unknown, own: Options = {}): Promise<unknown[]> {
+      const list: unknown = typeof statements === "function"
+        ? Reflect.apply(statements, undefined, [sql])
+        : statements;
+      if (!Array.isArray(list) || !list.every((one) => one instanceof Statement)) {
+        throw new UsageError(
+          "transaction() expects an array of queries, or a function returning an array of queries",
+        );
+      }
+      return await request(source, list, own);
+    },
+  };
+  return Object.assign(sql, members) as never; // the options decide the type of the results
+}
+
+class Unsafe implements UnsafeRawSql {
+  readonly sql: string;
+
+  constructor(sql: string) {
+    this.sql = sql;
+  }
+}
+
+function partOf(value: unknown): unknown {
+  if (value instanceof Unsafe) return raw(String(value.sql));
+  // The server cannot tell that the hexadecimal text stands for bytes.
+  if (ArrayBuffer.isView(value)) return fragment(["", "::bytea"], [value]);
+  if (!(value instanceof Statement)) return value;
+  if (!value.queryData.params?.length) return value.queryData.text;
+  return withRewrite(value.queryData.text, () => {
+    throw new UsageError(
+      "This query is not composable: nest sql`…`, and no sql.query() with values",
+    );
+  });
+}
+
+class Statement {
+  readonly queryData: QueryData;
+  readonly opts: Options | undefined;
+  readonly #source: Source;
+  /** The current session of the application's client when it was made. */
+  readonly #madeIn: Session | undefined;
+
+  constructor(source: Source, queryData: QueryData, opts?: Options) {
+    this.queryData = queryData;
+    this.opts = opts;
+    this.#source = source;
+    this.#madeIn = source.db && isClient(source.db) ? source.db["~scoped"]().get() : undefined;
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- awaiting it is what runs it
+  then(...reactions: Parameters<Promise<unknown>["then"]>): Promise<unknown> {
+    return this.#run().then(...reactions);
+  }
+
+  catch(onError?: (error: unknown) => unknown): Promise<unknown> {
+    return this.#run().catch(onError);
+  }
+
+  finally(onSettled?: () => void): Promise<unknown> {
+    return this.#run().finally(onSettled);
+  }
+
+  /** As a part of a transaction. On the application's client it is refused if it would lose its tenant there. */
+  get fragment(): SqlFragment {
+    return this.#source.db ? this.#lazy(this.#source.db) : this.queryData.text;
+  }
+
+  async #run(): Promise<unknown> {
+    const { db } = this.#source;
+    return db ? await this.#lazy(db) : (await request(this.#source, this))[0];
+  }
+
+  /** The rules of `lazySql` decide for which tenant it runs. A new one for each run, because that keeps its result. */
+  #lazy(db: Holdfast | Session): Promise<unknown> & SqlFragment {
+    const make = () =>
+      lazyStatement(this.queryData.text, db, async (handle) => {
+        const source = { ...this.#source, db: handle as Holdfast | Session };
+        return (await request(source, this))[0];
+      });
+    return isClient(db) ? db["~scoped"]().runAs(this.#madeIn, make) : make();
+  }
+}
+
+/** PostgreSQL treats the first as the second. */
+const LEVELS: Readonly<Record<string, Isolation>> = {
+  ReadUncommitted: "read committed",
+  ReadCommitted: "read committed",
+  RepeatableRead: "repeatable read",
+  Serializable: "serializable",
+};
+
+const OF_REQUEST = ["connectionString", "authToken", ...Object.keys(URL_PARTS)];
+
+/** Sends one statement, or a list as a transaction. */
+async function request(
+  source: Source,
+  sent: Statement | readonly Statement[],
+  ofTransaction?: Options,
+): Promise<unknown[]> {
+  const isAlone = sent instanceof Statement, statements = [sent].flat();
+  const options = merged(source.options, isAlone ? sent.opts : ofTransaction);
+  try {
+    if (source.db) refuseRequestOptions(options);
+    const [db, address] = source.db ? [source.db] : await clientOf(options);
+    const session = source.db ? sessionOf(db) : (db as Holdfast)["~current"]();
+    const texts = statements.map((one) => {
+      const whole = isAlone ? one.queryData.text : one.fragment;
+      const { text, params } = readSql(session["~statementOwner"], whole, undefined);
+      const plan = session["~planOf"](text);
+      refuseScript(plan);
+      if (isAlone) refuseSessionUse(plan, "Send the statements together: sql.transaction([…])");
+      return { text, params: (one.queryData.params ?? params).map(parameterText) };
+    });
+    const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
+    const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };
+    const [first] = texts;
+    const results = isAlone && first
+      ? [await session.query(first.text, first.params, how)]
+      : await session.batch(texts, { ...how, ...modeOf(options) });
+    if (address) address.hasAnswered = true;
+    return results.map((result, at) => {
+      const own = statements[at]?.opts;
+      return resultOf(result as Result<never> as Result<RawRow>, {
+        ...merged(options, own),
+        types: own?.types,
+      });
+    });
+  } catch (error) {
+    throw toNeonError(error);
+  }
+}
+
+/** A connection string also replaces the parts of an address that were given before it. */
+function merged(outer: Options, inner: Options = {}): Options {
+  const all: Options = { ...outer };
+  if (inner.connectionString !== undefined) {
+    for (const name of Object.keys(URL_PARTS)) Reflect.deleteProperty(all, name);
+  }
+  for (const [name, value] of Object.entries(inner)) {
+    if (value !== undefined) Reflect.set(all, name, value);
+  }
+  return { ...all, fetchOptions: { ...outer.fetchOptions, ...inner.fetchOptions } };
+}
+
+function refuseRequestOptions(options: Options): void {
+  const { signal: _, ...init } = options.fetchOptions ?? {};
+  const name = Object.keys(init).length > 0
+    ? "fetchOptions"
+    : OF_REQUEST.find((one) => Reflect.get(options, one) !== undefined);
+  if (name === undefined) return;
+  throw new UsageError(
+    `neon(db) cannot apply ${name}. Give the address, authToken and fetch to connect() of "holdfast/neon"`,
+  );
+}
+
+function modeOf({ isolationLevel, readOnly = false, deferrable }: Options): object {
+  // The client refuses an unknown level.
+  const isolation = isolationLevel && (LEVELS[isolationLevel] ?? isolationLevel);
+  return {
+    readOnly,
+    isolation,
+    deferrable: deferrable === true && readOnly && isolation === "serializable",
+  };
+}

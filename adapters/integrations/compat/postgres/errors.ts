@@ -1,0 +1,59 @@
+/**
+ * Errors in the form of postgres.js. holdfast's error is their `cause`.
+ *
+ * @module
+ */
+
+import { ClosedError, isHoldfastError, UsageError } from "../../../../mod.ts";
+import type { ServerFields } from "../../../shared/postgres/protocol/error-fields.ts";
+import { serverErrorOf } from "../statements.ts";
+
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- the constructor assigns the fields
+export interface PostgresError extends Omit<ServerFields, "message"> {
+  /** The SQLSTATE, such as `23505`. */
+  readonly code: string;
+  /** The statement's text. It is enumerable only with the option `debug`. */
+  readonly query: string;
+  /** The statement's values. They are enumerable only with the option `debug`. */
+  readonly parameters: unknown[];
+}
+
+/** The server has refused a statement. `findHoldfastError(error)` says whether a write ran. */
+export class PostgresError extends Error {
+  override readonly name = "PostgresError";
+
+  constructor(fields: ServerFields, options?: ErrorOptions) {
+    super(fields.message, options);
+    Object.assign(this, fields);
+  }
+}
+
+/** An error with a code of postgres.js, for a statement that was not sent. */
+export function refusal(code: string, message: string): Error {
+  const cause = code.startsWith("CONNECTION_") ? new ClosedError(message) : new UsageError(message);
+  return Object.assign(new Error(`${code}: ${message}`, { cause }), { code });
+}
+
+/** Converts an error of the server or the network. Others stay as they are. */
+export function toPostgresError(error: unknown): unknown {
+  if (!isHoldfastError(error)) return error;
+  const ofServer = serverErrorOf(error);
+  if (ofServer === undefined) {
+    const code = error.code === "CLOSED" ? "CONNECTION_CLOSED" : error.networkCode;
+    if (code === undefined) return error;
+    return Object.assign(new Error(error.message, { cause: error }), { code, errno: code });
+  }
+  const fields = Object.entries({ severity_local: ofServer.severity, ...ofServer })
+    .map(([name, value]) => [NAMES[name] ?? name, String(value)] as const);
+  return new PostgresError(Object.fromEntries(fields), { cause: error });
+}
+
+const NAMES: Readonly<Record<string, keyof ServerFields>> = {
+  schema: "schema_name",
+  table: "table_name",
+  column: "column_name",
+  constraint: "constraint_name",
+  dataType: "data type_name",
+  internalPosition: "internal_position",
+  internalQuery: "internal_query",
+};

@@ -1,0 +1,78 @@
+/**
+ * `holdfast/compat/postgres`: postgres.js 3, with holdfast's retries and waits.
+ *
+ * ```ts
+ * import postgres from "holdfast/compat/postgres"; // was: "postgres"
+ *
+ * const sql = postgres("postgres://app@db-a/shop");
+ * const [user] = await sql`select name from users where id = ${1}`;
+ * ```
+ *
+ * @module
+ */
+
+import type { Holdfast, Session } from "../../../../mod.ts";
+import { clientIn } from "../statements.ts";
+import { CASES, type ForNames, type ForResults, type Rename } from "./cases.ts";
+import { configOfClient, readConfig } from "./config.ts";
+import { PostgresError } from "./errors.ts";
+import { rootTag } from "./tags.ts";
+// deno-fmt-ignore
+import type {
+  ArrayParameter, Column, ConnectionParameters, CustomTypes, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest,
+  MaybeRow, Notice, NoTypes, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PostgresType,
+  ReservedSql, ResultMeta, Row, RowList, Serializable, SerializableParameter, Sql, TransactionSql,
+  UnsafeQueryOptions, ValuesOf,
+} from "./types.ts";
+
+export type * from "./types.ts";
+export { PostgresError };
+
+/**
+ * Makes the tag of postgres.js. In place of the URL it takes a holdfast client or session, which brings its replicas, store
+ * and sessions. No connection is opened before the first statement.
+ */
+function postgres<T extends CustomTypes = NoTypes>(
+  target: string | Holdfast | Session,
+  options?: Options<T>,
+): Sql<ValuesOf<T>>;
+/** Takes the address from the options, or from `PGHOST` and the like. */
+function postgres<T extends CustomTypes = NoTypes>(options?: Options<T>): Sql<ValuesOf<T>>;
+function postgres(first?: unknown, second: Options = {}): Sql {
+  const db = clientIn(first);
+  if (db) return rootTag(configOfClient(db, second));
+  const isUrl = !first || typeof first === "string";
+  return rootTag(isUrl ? readConfig(first as string, second) : readConfig(undefined, first));
+}
+
+Object.assign(postgres, CASES, {
+  PostgresError,
+  BigInt: { to: 20, from: [20], parse: BigInt, serialize: String },
+});
+
+/** The transforms and types that the options take, and the names of types, as in `postgres.Sql`. */
+// oxlint-disable-next-line typescript/no-namespace -- see above
+declare namespace postgres {
+  /** For `transform`: converts results from snake case, and names to it. */
+  const camel: ForResults & ForNames, pascal: typeof camel, kebab: typeof camel;
+  /** Converts a name from snake case. */
+  const toCamel: Rename & ForResults, toPascal: typeof toCamel, toKebab: typeof toCamel;
+  /** Converts a name to snake case. */
+  const fromCamel: Rename & ForNames, fromPascal: typeof fromCamel, fromKebab: typeof fromCamel;
+  /** For `types`: reads `int8` as a `bigint`. */
+  const BigInt: PostgresType<bigint>;
+  // deno-fmt-ignore
+  export {
+    BigInt, camel, fromCamel, fromKebab, fromPascal, kebab, pascal, PostgresError, toCamel, toKebab, toPascal,
+  };
+  // deno-fmt-ignore
+  export type {
+    ArrayParameter, Column, ConnectionParameters, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest, MaybeRow,
+    Notice, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PostgresType, ReservedSql, ResultMeta,
+    Row, RowList, Serializable, SerializableParameter, Sql, TransactionSql, UnsafeQueryOptions,
+    PostgresError as Error,
+  };
+}
+
+// oxlint-disable-next-line import/no-default-export -- as postgres.js has one
+export default postgres;

@@ -1,0 +1,155 @@
+/**
+ * Parameters as postgres.js writes them. holdfast's driver does the same for most values (docs/types.md, "Parameters").
+ * For the others it is given a format.
+ *
+ * @module
+ */
+
+import type { ValueFormat } from "../../../../src/model/result.ts";
+import { MAX_PARAMS } from "../../../../src/statement/tag/fragment.ts";
+import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/arrays.ts";
+import { BUILT_IN } from "../../../shared/postgres/types/codecs.ts";
+import { isDate } from "../../../shared/postgres/types/is-date.ts";
+import {
+  BOOL,
+  DATE_TYPES,
+  delimiterOf,
+  ELEMENT_TYPES,
+  isJson,
+  STRING_TYPES,
+  TEXT,
+} from "../../../shared/postgres/types/type-oids.ts";
+import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
+import { coerced, hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
+import type { Config } from "./config.ts";
+import { refusal } from "./errors.ts";
+import { NoStatement } from "./fragments.ts";
+
+/** A value with its type, in the shape that the driver knows from postgres.js. */
+export class Typed extends NoStatement {
+  readonly value: unknown;
+  readonly type: number | undefined;
+  /** Says that `type` is that of the elements. */
+  readonly array: object | undefined;
+
+  constructor(value: unknown, type: number | undefined, array?: object) {
+    super();
+    this.value = value;
+    this.type = type;
+    this.array = array;
+  }
+}
+
+/** `sql.array()` */
+export function arrayOf(...given: unknown[]): Typed {
+  const [list, type] = (Array.isArray(given[0]) ? given : [given]) as [unknown[], number?];
+  let first: unknown = list;
+  while (Array.isArray(first)) first = first[0];
+  return new Typed(list, type || (list.length > 0 ? typeHint(first) || TEXT : 0), {});
+}
+
+const UNDEFINED =
+  "Undefined values are not allowed: pass null, or set transform: { undefined: null }";
+/** What PostgreSQL reads as a boolean. postgres.js sends false for all but `true` itself. */
+const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i,
+  FALSE_TEXT = /^(?:f|false|n|no|off|0|)$/i;
+/** No date is longer (our choice). */
+const MAX_DATE_LENGTH = 100;
+
+/** The values of one statement. */
+export class StatementValues implements ValueFormat {
+  readonly values: readonly unknown[];
+  /** Why `encode` has thrown. The driver reports only the message. */
+  refusal: Error | undefined;
+  readonly #config: Config;
+
+  constructor(given: readonly unknown[], config: Config) {
+    if (given.length > MAX_PARAMS) {
+      throw refusal(
+        "MAX_PARAMETERS_EXCEEDED",
+        `A statement takes at most ${MAX_PARAMS} parameters`,
+      );
+    }
+    this.#config = config;
+    this.values = Array.from(given, (one) => {
+      const value = this.#withFallback(unwrapped(one));
+      if (value === undefined) throw refusal("UNDEFINED_VALUE", UNDEFINED);
+      if (one instanceof Typed) return new Typed(value, one.type, one.array);
+      // The driver would send it as a text before it knows the type.
+      return dependsOnType(value) ? new Typed(value, 0) : value;
+    });
+  }
+
+  /** Whether the driver might write a value in another way. Without a format it reads results faster. */
+  get needsFormat(): boolean {
+    return this.values.some((value) =>
+      typeof value === "object" && value !== null && !isDate(value)
+    );
+  }
+
+  encode(given: unknown, type: number): string | undefined {
+    const value = unwrapped(given);
+    const { customTypes } = this.#config, element = ELEMENT_TYPES.get(type);
+    if (value === null || customTypes.has(type)) return undefined;
+    if (Array.isArray(value) && element !== undefined) return this.#arrayText(value, element);
+    // A plain string may be a `Date` that the client's option `timestamp` has converted.
+    return typeof given === "string" || isDate(given) ? undefined : textFor(value, type);
+  }
+
+  #arrayText(list: readonly unknown[], element: number): string | undefined {
+    const items = list.flat(MAX_DIMENSIONS);
+    if (items.includes(undefined)) throw this.refusal = refusal("UNDEFINED_VALUE", UNDEFINED);
+    const hasRule = element === BOOL || DATE_TYPES.includes(element);
+    if (!hasRule && !items.some((one) => one instanceof Typed)) return undefined;
+    const { serialize } = this.#config.customTypes.get(element) ?? {};
+    const textOf = (value: unknown): string | null => {
+      if (serialize) return String(serialize(value));
+      return textFor(value, element) ?? (BUILT_IN.get(element)?.encode ?? parameterText)(value);
+    };
+    return writeArray(list, (one) => textOf(unwrapped(one)), delimiterOf(element));
+  }
+
+  /** Applies `transform.undefined`, also in a list. */
+  #withFallback(value: unknown): unknown {
+    const fallback: unknown = this.#config.options.transform?.undefined;
+    if (value === undefined) return fallback;
+    return Array.isArray(value) && fallback !== undefined
+      ? value.map((one) => this.#withFallback(one))
+      : value;
+  }
+}
+
+/** Without `fetch_types`, postgres.js knows no array types, and returns their texts. */
+export function arraysAsTexts({ customTypes }: Config): NonNullable<ValueFormat["correct"]> {
+  return (row, fields, textAt) => {
+    for (const [at, { type }] of fields.entries()) {
+      if (Array.isArray(row[at]) && !isJson(type) && !customTypes.has(type)) row[at] = textAt(at);
+    }
+    return row;
+  };
+}
+
+function dependsOnType(value: unknown): boolean {
+  if (typeof value !== "string") return value === 1;
+  if (value.length > MAX_DATE_LENGTH) return false;
+  // A lone number is a year to `Date`, and an error to the server.
+  return TRUE_TEXT.test(value) || /\d\D+\d/.test(value) && (isoTextOf(value) ?? value) !== value;
+}
+
+function isoTextOf(value: unknown): string | undefined {
+  const date = new Date(value as string);
+  return Number.isNaN(date.getTime()) ? undefined : date.toISOString();
+}
+
+/** `undefined`: the driver writes the same, or postgres.js would fail. */
+function textFor(value: unknown, type: number): string | undefined {
+  // So a text without a zone is in that of the process, not of the session.
+  if (DATE_TYPES.includes(type)) return isoTextOf(value);
+  if (type === BOOL && typeof value !== "boolean") {
+    if (FALSE_TEXT.test(String(value))) return "f";
+    throw new TypeError("postgres.js would send false for it. Pass true or false");
+  }
+  if (!STRING_TYPES.includes(type) || typeof value !== "object" || value === null) return undefined;
+  // oxlint-disable-next-line typescript/no-base-to-string -- `coerced` refuses `[object Object]`
+  return value instanceof Uint8Array ? hexOf(value) : coerced(String(value));
+}

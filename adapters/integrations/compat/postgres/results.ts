@@ -1,0 +1,112 @@
+/**
+ * Results in the form of postgres.js: a list of rows that has `count`, `command` and `columns`.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { Field, Result as HoldfastResult } from "../../../../mod.ts";
+import { setColumn } from "../../../shared/postgres/types/set-column.ts";
+import { leftOut, rowCountOf } from "../statements.ts";
+import type { Config } from "./config.ts";
+import type { Column, Row } from "./types.ts";
+
+/** The form of rows that a statement was asked for. */
+export type RowForm = "object" | "values" | "raw";
+
+/** Whether the driver has to return each row as a list. */
+export function needsLists({ column, value, row, options }: Config, form: RowForm): boolean {
+  return form !== "object" || !options.fetch_types || (column ?? value ?? row) !== undefined;
+}
+
+interface Summary {
+  readonly count: number | null;
+  readonly command: string | null;
+  readonly columns: readonly Column[];
+}
+
+export class Result extends Array<unknown> {
+  #summary: Summary = { count: null, command: null, columns: [] };
+
+  /** `map()` and its relatives return plain lists. */
+  static override get [Symbol.species](): ArrayConstructor {
+    return Array;
+  }
+
+  static with(rows: readonly unknown[], summary: Summary): Result {
+    const result = new Result();
+    for (const row of rows) result.push(row);
+    result.#summary = summary;
+    return result;
+  }
+
+  get count(): Summary["count"] {
+    return this.#summary.count;
+  }
+
+  get command(): Summary["command"] {
+    return this.#summary.command;
+  }
+
+  get columns(): Summary["columns"] {
+    return this.#summary.columns;
+  }
+
+  get state(): never {
+    return leftOut("result.state", "Select pg_backend_pid()")();
+  }
+
+  get statement(): never {
+    return leftOut("result.statement", "Use result.columns, or the option debug")();
+  }
+}
+
+export function columnsOf(fields: readonly Field[], { column }: Config): Column[] {
+  return fields.map(({ name, type, origin }) => ({
+    name: column ? column(name) : name,
+    type,
+    table: origin?.table ?? 0,
+    number: origin?.column ?? 0,
+  }));
+}
+
+/** Applies the form and the option `transform` to the driver's rows. */
+export function rowsOf(
+  rows: readonly unknown[],
+  columns: readonly Column[],
+  config: Config,
+  form: RowForm,
+): readonly unknown[] {
+  if (!needsLists(config, form)) return rows;
+  const { value: ofValue, row: ofRow } = config;
+  return (rows as unknown[][]).map((values) => {
+    const row: Row = form === "object" ? {} : [];
+    for (const [at, column] of columns.entries()) {
+      let value = values[at];
+      if (form === "raw") value = value === null ? null : Buffer.from(value as string);
+      else if (ofValue) value = ofValue(value, column);
+      setColumn(row, column.name, value);
+    }
+    return ofRow ? ofRow(row) : row;
+  });
+}
+
+/**
+ * The result of a statement, or the list of a script's results. There a new result begins only with a statement that has
+ * columns. Another statement gives the result before it its command, and its count if that has none.
+ */
+export function resultOf(
+  all: readonly HoldfastResult[],
+  config: Config,
+  form: RowForm,
+): Result | Result[] {
+  const results: Result[] = [];
+  for (const one of all) {
+    const command = one.command || null, count = rowCountOf(one);
+    const before = one.fields.length === 0 && one.rows.length === 0 ? results.pop() : undefined;
+    const columns = before?.columns ?? columnsOf(one.fields, config);
+    const rows = before ?? rowsOf(one.rows, columns, config, form);
+    results.push(Result.with(rows, { command, count: before?.count ?? count, columns }));
+  }
+  return results.length > 1 ? results : results[0] ?? new Result();
+}
