@@ -26,7 +26,9 @@ export function toNeonError(error: unknown): unknown {
   const isUnanswered = ofServer === undefined && error.code !== "QUERY" &&
     error.code !== "PARAMETER";
   const message = isUnanswered
-    ? `Error connecting to database: ${error.message}`
+    ? `Error connecting to database: ${
+      error.code === "ABORTED" ? String(error.cause) : error.message
+    }`
     : (ofServer ?? error).message;
   return Object.assign(new NeonDbError(message, { cause: error }), {
     ...pgFields(ofServer ?? {}, ofServer?.code),

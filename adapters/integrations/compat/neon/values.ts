@@ -83,9 +83,9 @@ export function resultOf(
   if (!fullResults) return rows;
   const fields = result.fields.map(({ name, type, origin }) => ({
     name,
-    dataTypeID: type,
     tableID: origin?.table ?? 0,
     columnID: origin?.column ?? 0,
+    dataTypeID: type,
     dataTypeSize: origin?.size ?? -1,
     dataTypeModifier: origin?.modifier ?? -1,
     format: "text",

@@ -6,6 +6,7 @@
 
 import { ClosedError, isHoldfastError, UsageError } from "../../../../mod.ts";
 import type { ServerFields } from "../../../shared/postgres/protocol/error-fields.ts";
+import { pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
 // oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- the constructor assigns the fields
@@ -43,8 +44,15 @@ export function toPostgresError(error: unknown): unknown {
     if (code === undefined) return error;
     return Object.assign(new Error(error.message, { cause: error }), { code, errno: code });
   }
-  const fields = Object.entries({ severity_local: ofServer.severity, ...ofServer })
-    .map(([name, value]) => [NAMES[name] ?? name, String(value)] as const);
+  const { severity, code, message } = ofServer;
+  const fields = Object.entries({
+    severity_local: severity,
+    severity,
+    code,
+    message,
+    ...pgFields(ofServer, code) as object,
+  })
+    .flatMap(([name, value]) => value === undefined ? [] : [[NAMES[name] ?? name, value] as const]);
   return new PostgresError(Object.fromEntries(fields), { cause: error });
 }
 

@@ -28,16 +28,16 @@ import type {
 export type * from "./types.ts";
 export { PostgresError };
 
+/** Makes the tag of postgres.js, for the address in the options, or in `PGHOST` and the like. */
+function postgres<T extends CustomTypes = NoTypes>(options?: Options<T>): Sql<ValuesOf<T>>;
 /**
- * Makes the tag of postgres.js. In place of the URL it takes a holdfast client or session, which brings its replicas, store
+ * The same for a URL. In place of that it takes a holdfast client or session, which brings its replicas, store
  * and sessions. No connection is opened before the first statement.
  */
 function postgres<T extends CustomTypes = NoTypes>(
   target: string | Holdfast | Session,
   options?: Options<T>,
 ): Sql<ValuesOf<T>>;
-/** Takes the address from the options, or from `PGHOST` and the like. */
-function postgres<T extends CustomTypes = NoTypes>(options?: Options<T>): Sql<ValuesOf<T>>;
 function postgres(first?: unknown, second: Options = {}): Sql {
   const db = clientIn(first);
   if (db) return rootTag(configOfClient(db, second));

@@ -73,7 +73,10 @@ export class StatementValues implements ValueFormat {
     this.#config = config;
     this.values = Array.from(given, (one) => {
       const value = this.#withFallback(unwrapped(one));
-      if (value === undefined) throw refusal("UNDEFINED_VALUE", UNDEFINED);
+      // `transform.undefined` does not apply to `sql.json(undefined)`.
+      if ((one instanceof Typed ? one.value : value) === undefined) {
+        throw refusal("UNDEFINED_VALUE", UNDEFINED);
+      }
       if (one instanceof Typed) return new Typed(value, one.type, one.array);
       // The driver would send it as a text before it knows the type.
       return dependsOnType(value) ? new Typed(value, 0) : value;

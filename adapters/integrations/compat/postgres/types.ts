@@ -162,7 +162,7 @@ export interface ISql<Types extends Record<string, unknown> = NoTypes> {
   ): PendingQuery<T>;
   /** Stands for names, or for the values of `insert`, `update`, `in` or `values`. **List the columns of untrusted input.** */
   <First extends string | object, Rest extends readonly (PropertyKey | readonly PropertyKey[])[]>(
-    first: First,
+    first: First & (First extends TemplateStringsArray ? never : unknown),
     ...columns: Rest
   ): Helper<First, Rest>;
   /** Makes a statement of a text. Without values, the text may have several. **Never** pass untrusted input. */
