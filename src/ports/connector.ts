@@ -475,6 +475,8 @@ export interface Connector {
   readonly serverAddress?: ServerAddress | undefined;
   /** @internal The provider fails over behind the address, so the endpoint is never promoted in place of another. */
   readonly hasFixedRole?: boolean;
+  /** @internal Whether another client of this process has had an answer from its address. */
+  readonly knownAddress?: { readonly hasAnswered: boolean };
   /** The address at which replicas reach this server (`host:port`). Absent: unknown. */
   readonly followAt?: string;
   /**

@@ -1,6 +1,6 @@
 /**
  * Tells an outage from a wrong address. Calls wait only for a server that was reached: by this client, or by another one
- * that shares its store.
+ * that shares its store or its connector's `knownAddress`.
  *
  * @module
  */
@@ -24,7 +24,7 @@ export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndp
   }
   // Neither a restart nor another client's answer shows that this client's password is right.
   if (isLoginError(lastErrorOf(endpoint))) return false;
-  return endpoint.hasReportedRestart ||
+  return endpoint.hasReportedRestart || endpoint.connector.knownAddress?.hasAnswered === true ||
     (sharedState !== undefined && hasRecordedAnswer(sharedState, endpoint.id));
 }
 

@@ -9,7 +9,7 @@ import { type Connector, type Holdfast, UsageError } from "../../../../mod.ts";
 import { messageOf } from "../../../../src/model/failure.ts";
 import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
-import { type KnownAddress, knownAddress, waitOptions } from "../known-address.ts";
+import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import { NeonDbError } from "./errors.ts";
 import type { HTTPQueryOptions, Provided } from "./types.ts";
 
@@ -71,7 +71,7 @@ export async function clientOf(options: Options): Promise<[Holdfast, KnownAddres
     ? fetchEndpoint(url.hostname, url.port, { jwtAuth: token !== undefined })
     : fetchEndpoint;
   const { signal: _, ...init } = options.fetchOptions ?? {};
-  const address = knownAddress(`${sqlUrl} ${url.href}`);
+  const address = knownAddress(`${sqlUrl} ${url.host}`);
   const create = (): Holdfast => {
     const connector = neon({
       url: url.href,
@@ -79,7 +79,9 @@ export async function clientOf(options: Options): Promise<[Holdfast, KnownAddres
       ...token && { authToken: token },
       fetch: fetchWith(init),
     });
-    return connect(overHttp(connector), { pool: { max: MAX_REQUESTS }, ...waitOptions(address) });
+    return connect({ ...overHttp(connector), knownAddress: address }, {
+      pool: { max: MAX_REQUESTS },
+    });
   };
   return [
     recentEntry(clients, configKey([url.href, sqlUrl, token, init]), create, MAX_CLIENTS),
@@ -92,7 +94,10 @@ function fetchWith(init: RequestInit): (url: string, own: RequestInit) => Promis
     (neonConfig.fetchFunction as typeof fetch ?? fetch)(url, { ...own, ...init });
 }
 
-/** The connector would open a WebSocket for a text that it may not prepare, such as `call` without parameters. */
+/**
+ * The connector would open a WebSocket for a text that it may not prepare, such as `call` without parameters, and to check
+ * whether a server takes writes. The application may have neither the package for that nor a proxy that accepts it.
+ */
 function overHttp(connector: NeonConnector): Connector {
   return {
     ...connector,
@@ -101,7 +106,7 @@ function overHttp(connector: NeonConnector): Connector {
       const connection = await connector.connect(options);
       const run = connection.run.bind(connection);
       connection.run = (text, params, how) => run(text, params, { ...how, prepare: true });
-      return connection;
+      return Object.assign(connection, { rehearse: undefined });
     },
   };
 }

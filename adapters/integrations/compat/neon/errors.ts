@@ -23,8 +23,8 @@ export class NeonDbError extends Error {
 export function toNeonError(error: unknown): unknown {
   if (!isHoldfastError(error) || ["USAGE", "OPTION"].includes(error.code)) return error;
   const ofServer = serverErrorOf(error);
-  const isUnanswered = ofServer === undefined && error.code !== "QUERY" &&
-    error.code !== "PARAMETER";
+  const isUnanswered = ofServer === undefined &&
+    !["QUERY", "PARAMETER", "NO_ENDPOINT"].includes(error.code);
   const message = isUnanswered
     ? `Error connecting to database: ${
       error.code === "ABORTED" ? String(error.cause) : error.message

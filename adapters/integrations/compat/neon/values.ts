@@ -34,13 +34,14 @@ export function parameterText(value: unknown): string | null {
 
 const readJsonArray = (text: string): unknown => readArray(text, JSON.parse);
 
-/** Unlike holdfast, the driver rounds a JSON value that is one large number, and leaves `name[]` (1003) a text. */
+/** Unlike holdfast, the driver rounds a JSON value that is one large number, and leaves `"char"[]` and `name[]` texts. */
 const parsers: Record<number, ((text: string) => unknown) | undefined> = {
   ...PARSERS,
   114: JSON.parse,
   3802: JSON.parse,
   199: readJsonArray,
   3807: readJsonArray,
+  1002: undefined,
   1003: undefined,
 };
 

@@ -8,10 +8,10 @@
  */
 
 import type { Holdfast } from "../../../../mod.ts";
-import { connect } from "../../../connectors/postgres/connect.ts";
+import { connect, postgres } from "../../../connectors/postgres/mod.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
-import { type KnownAddress, knownAddress, waitOptions } from "../known-address.ts";
+import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import type { ClientConfig } from "./config.ts";
 
 /** The most idle clients of configurations that differ at most in their functions (our choice). */
@@ -40,8 +40,7 @@ export class Clients {
     this.#key = configKey(config);
     // A function that is written into the call, as `onnotice: () => {}`, is another one in each request.
     const withoutFunctions = this.#key.replace(/#\d+/g, "");
-    const { url, user, password, database } = config.server;
-    this.address = knownAddress(`${url} ${JSON.stringify([user, password, database])}`);
+    this.address = knownAddress(config.server.url);
     this.#idle = recentEntry(idleByConfig, withoutFunctions, () => [], MAX_CONFIGURATIONS);
   }
 
@@ -51,7 +50,7 @@ export class Clients {
     const at = own >= 0 ? own : idle.findLastIndex(({ key }) => key === this.#key);
     const { server, client } = this.#config;
     const db = (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ??
-      connect(server, { ...client, ...waitOptions(this.address) });
+      connect(Object.assign(postgres(server), { knownAddress: this.address }), client);
     if (isWorkerd) this.#add(db);
     return db;
   }

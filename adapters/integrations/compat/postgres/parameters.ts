@@ -5,7 +5,9 @@
  * @module
  */
 
+import { isHoldfastError, UsageError } from "../../../../mod.ts";
 import type { ValueFormat } from "../../../../src/model/result.ts";
+import { flawless } from "../../../../src/model/values/parameter-rule.ts";
 import { MAX_PARAMS } from "../../../../src/statement/tag/fragment.ts";
 import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/arrays.ts";
 import { BUILT_IN } from "../../../shared/postgres/types/codecs.ts";
@@ -20,7 +22,7 @@ import {
   TEXT,
 } from "../../../shared/postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
-import { coerced, hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
+import { hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
 import type { Config } from "./config.ts";
 import { refusal } from "./errors.ts";
 import { NoStatement } from "./fragments.ts";
@@ -59,8 +61,7 @@ const MAX_DATE_LENGTH = 100;
 /** The values of one statement. */
 export class StatementValues implements ValueFormat {
   readonly values: readonly unknown[];
-  /** Why `encode` has thrown. The driver reports only the message. */
-  refusal: Error | undefined;
+  #refusal: unknown;
   readonly #config: Config;
 
   constructor(given: readonly unknown[], config: Config) {
@@ -91,6 +92,21 @@ export class StatementValues implements ValueFormat {
   }
 
   encode(given: unknown, type: number): string | undefined {
+    try {
+      return this.#textOf(given, type);
+    } catch (error) {
+      throw this.#refusal = error;
+    }
+  }
+
+  /** What `encode` has thrown, if that is why the statement has failed. The driver reports it without its code and values. */
+  refusalBehind(error: unknown): unknown {
+    return isHoldfastError(error) && error.code === "QUERY" && !error.sqlState
+      ? this.#refusal
+      : undefined;
+  }
+
+  #textOf(given: unknown, type: number): string | undefined {
     const value = unwrapped(given);
     const { customTypes } = this.#config, element = ELEMENT_TYPES.get(type);
     if (value === null || customTypes.has(type)) return undefined;
@@ -101,9 +117,12 @@ export class StatementValues implements ValueFormat {
 
   #arrayText(list: readonly unknown[], element: number): string | undefined {
     const items = list.flat(MAX_DIMENSIONS);
-    if (items.includes(undefined)) throw this.refusal = refusal("UNDEFINED_VALUE", UNDEFINED);
+    if (items.includes(undefined)) throw refusal("UNDEFINED_VALUE", UNDEFINED);
     const hasRule = element === BOOL || DATE_TYPES.includes(element);
-    if (!hasRule && !items.some((one) => one instanceof Typed)) return undefined;
+    const hasObjects = items.some((one) =>
+      one instanceof Typed || STRING_TYPES.includes(element) && typeof one === "object"
+    );
+    if (!hasRule && !hasObjects) return undefined;
     const { serialize } = this.#config.customTypes.get(element) ?? {};
     const textOf = (value: unknown): string | null => {
       if (serialize) return String(serialize(value));
@@ -150,9 +169,15 @@ function textFor(value: unknown, type: number): string | undefined {
   if (DATE_TYPES.includes(type)) return isoTextOf(value);
   if (type === BOOL && typeof value !== "boolean") {
     if (FALSE_TEXT.test(String(value))) return "f";
-    throw new TypeError("postgres.js would send false for it. Pass true or false");
+    throw new UsageError(
+      "A parameter for a boolean is none, and postgres.js would send false. Pass true or false",
+    );
   }
   if (!STRING_TYPES.includes(type) || typeof value !== "object" || value === null) return undefined;
-  // oxlint-disable-next-line typescript/no-base-to-string -- `coerced` refuses `[object Object]`
-  return value instanceof Uint8Array ? hexOf(value) : coerced(String(value));
+  // oxlint-disable-next-line typescript/no-base-to-string -- that is refused below
+  const text = value instanceof Uint8Array ? hexOf(value) : String(value);
+  if (!/\[object \w+\]/.test(text)) return flawless(text);
+  throw new UsageError(
+    "A parameter for a text is an object, and postgres.js would send [object Object]. Use JSON.stringify() or sql.json()",
+  );
 }

@@ -184,7 +184,7 @@ class Query {
         caller,
       );
     } catch (thrown) {
-      const error = parameters?.refusal ?? toPostgresError(thrown);
+      const error = parameters?.refusalBehind(thrown) ?? toPostgresError(thrown);
       if (error !== thrown && error instanceof Error) {
         const values = parameters?.values.map(unwrapped), enumerable = Boolean(debug);
         error.stack += this.#parts.origin ?? "";
