@@ -66,7 +66,7 @@ test.skipIf(whyNoCluster()).each([
   "ep-main.eu-central-1.aws.neon.tech",
   "eu-central-1.pg.psdb.cloud",
 ])(
-  "at %s, the route of docs/neon.md writes and reads, and that of docs/vercel.md reads",
+  "at %s, the route of docs/neon.md writes and reads, and those of two other pages read",
   async (host) => {
     const example = exampleOf("docs/neon.md", "holdfast/neon");
     await using cluster = await startCluster({
@@ -86,6 +86,10 @@ test.skipIf(whyNoCluster()).each([
     const { route } = exampleOf("docs/vercel.md", "holdfast/neon");
     const send = await deploy({ route, install: "" }, { env, hosts });
     expect(JSON.parse(await (await send({ method: "GET" })).text())).toEqual(NOTES);
+
+    const moved = exampleOf("docs/move-over.md", "holdfast/compat/neon").route;
+    const sendMoved = await deploy({ route: moved, install: "" }, { env, hosts });
+    expect(JSON.parse(await (await sendMoved({ method: "GET" })).text())).toEqual(NOTES);
   },
 );
 

@@ -16,6 +16,7 @@ import { leftOut } from "../statements.ts";
 export { type NeonConfig, neonConfig } from "./clients.ts";
 export { NeonDbError } from "./errors.ts";
 export { neon } from "./neon.ts";
+export { type ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.ts";
 export type * from "./types.ts";
 export { types } from "./values.ts";
 

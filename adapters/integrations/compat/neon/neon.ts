@@ -10,22 +10,17 @@ import {
   type RawRow,
   type Result,
   type Session,
+  type SqlFragment,
   UsageError,
 } from "../../../../mod.ts";
 import { lazyStatement } from "../../../../src/lazy-sql.ts";
 import { readSql } from "../../../../src/options/statement.ts";
-import { raw } from "../../../../src/statement/tag/compose.ts";
-import {
-  checkedText,
-  fragment,
-  type SqlFragment,
-  withRewrite,
-} from "../../../../src/statement/tag/fragment.ts";
 import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
 import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
 import { clientOf, URL_PARTS } from "./clients.ts";
 import { toNeonError } from "./errors.ts";
-import type { HTTPTransactionOptions, NeonQueryFunction, UnsafeRawSql } from "./types.ts";
+import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
+import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
 import { parameterText, resultOf } from "./values.ts";
 
 type Options = HTTPTransactionOptions<boolean, boolean>;
@@ -34,12 +29,6 @@ type Options = HTTPTransactionOptions<boolean, boolean>;
 interface Source {
   readonly db: Holdfast | Session | undefined;
   readonly options: Options;
-}
-
-/** A template, or a text with the values of its placeholders. */
-interface QueryData {
-  readonly text: SqlFragment;
-  readonly params?: readonly unknown[] | undefined;
 }
 
 /**
@@ -72,7 +61,10 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
         'This function can be called only as a tagged-template function: write sql`… ${value}`, or sql.query("… $1", [value])',
       );
     }
-    return new Statement(source, { text: fragment(strings.map(checkedText), values.map(partOf)) });
+    const nested = values.map((value) =>
+      value instanceof Statement ? nestedText(value.queryData) : value
+    );
+    return new Statement(source, new SqlTemplate(strings, nested));
   }
   const members = {
     query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
@@ -82,9 +74,9 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
           'holdfast/compat/neon does not work under drizzle-orm/neon-http. Use drizzle(connect(url)) of "holdfast/drizzle" and "holdfast/neon"',
         );
       }
-      return new Statement(source, { text: raw(text), params: params ?? [] }, own);
+      return new Statement(source, { query: text, params: params ?? [] }, own);
     },
-    unsafe: (text: string) => new Unsafe(text),
+    unsafe: (text: string) => new UnsafeRawSql(text),
     async transaction(statements: unknown, own: Options = {}): Promise<unknown[]> {
       const list: unknown = typeof statements === "function"
         ? Reflect.apply(statements, undefined, [sql])
@@ -98,27 +90,6 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     },
   };
   return Object.assign(sql, members) as never; // the options decide the type of the results
-}
-
-class Unsafe implements UnsafeRawSql {
-  readonly sql: string;
-
-  constructor(sql: string) {
-    this.sql = sql;
-  }
-}
-
-function partOf(value: unknown): unknown {
-  if (value instanceof Unsafe) return raw(String(value.sql));
-  // The server cannot tell that the hexadecimal text stands for bytes.
-  if (ArrayBuffer.isView(value)) return fragment(["", "::bytea"], [value]);
-  if (!(value instanceof Statement)) return value;
-  if (!value.queryData.params?.length) return value.queryData.text;
-  return withRewrite(value.queryData.text, () => {
-    throw new UsageError(
-      "This query is not composable: nest sql`…`, and no sql.query() with values",
-    );
-  });
 }
 
 class Statement {
@@ -150,7 +121,7 @@ class Statement {
 
   /** As a part of a transaction. On the application's client it is refused if it would lose its tenant there. */
   get fragment(): SqlFragment {
-    return this.#source.db ? this.#lazy(this.#source.db) : this.queryData.text;
+    return this.#source.db ? this.#lazy(this.#source.db) : textOf(this.queryData);
   }
 
   async #run(): Promise<unknown> {
@@ -161,7 +132,7 @@ class Statement {
   /** The rules of `lazySql` decide for which tenant it runs. A new one for each run, because that keeps its result. */
   #lazy(db: Holdfast | Session): Promise<unknown> & SqlFragment {
     const make = () =>
-      lazyStatement(this.queryData.text, db, async (handle) => {
+      lazyStatement(textOf(this.queryData), db, async (handle) => {
         const source = { ...this.#source, db: handle as Holdfast | Session };
         return (await request(source, this))[0];
       });
@@ -192,12 +163,15 @@ async function request(
     const [db, address] = source.db ? [source.db] : await clientOf(options);
     const session = source.db ? sessionOf(db) : (db as Holdfast)["~current"]();
     const texts = statements.map((one) => {
-      const whole = isAlone ? one.queryData.text : one.fragment;
+      const whole = isAlone ? textOf(one.queryData) : one.fragment;
       const { text, params } = readSql(session["~statementOwner"], whole, undefined);
       const plan = session["~planOf"](text);
       refuseScript(plan);
       if (isAlone) refuseSessionUse(plan, "Send the statements together: sql.transaction([…])");
-      return { text, params: (one.queryData.params ?? params).map(parameterText) };
+      return {
+        text,
+        params: ("params" in one.queryData ? one.queryData.params : params).map(parameterText),
+      };
     });
     const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
     const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };

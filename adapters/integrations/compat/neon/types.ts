@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.ts";
+
 // oxlint-disable typescript/no-explicit-any -- programs rely on columns of the type `any`
 
 /** A value, or a function that is asked for it at each request. */
@@ -89,8 +91,8 @@ export type NeonResult<Arrays extends boolean, Full extends boolean> = Full exte
 
 /** A statement in the list of a transaction. */
 export interface NeonQueryInTransaction {
-  /** Its text and values, for holdfast. */
-  readonly queryData: unknown;
+  /** Its text and values. */
+  readonly queryData: SqlTemplate | ParameterizedQuery;
 }
 
 /** A statement, which runs each time that it is awaited. In another statement it is a fragment. */
@@ -98,12 +100,6 @@ export interface NeonQueryPromise<Arrays extends boolean, Full extends boolean, 
   extends Promise<T>, NeonQueryInTransaction {
   /** The options that `sql.query()` was given. */
   readonly opts?: HTTPQueryOptions<Arrays, Full> | undefined;
-}
-
-/** The result of `sql.unsafe()`. */
-export interface UnsafeRawSql {
-  /** The text. */
-  readonly sql: string;
 }
 
 /** The tag that the function of a transaction receives. */

@@ -30,8 +30,8 @@ export class PostgresError extends Error {
 }
 
 /** An error with a code of postgres.js, for a statement that was not sent. */
-export function refusal(code: string, message: string): Error {
-  const cause = code.startsWith("CONNECTION_") ? new ClosedError(message) : new UsageError(message);
+export function refusal(code: string, message: string, advice = ""): Error {
+  const cause = new (code.startsWith("CONNECTION_") ? ClosedError : UsageError)(message + advice);
   return Object.assign(new Error(`${code}: ${message}`, { cause }), { code });
 }
 

@@ -50,8 +50,14 @@ export function arrayOf(...given: unknown[]): Typed {
   return new Typed(list, type || (list.length > 0 ? typeHint(first) || TEXT : 0), {});
 }
 
-const UNDEFINED =
-  "Undefined values are not allowed: pass null, or set transform: { undefined: null }";
+function undefinedValue(): Error {
+  return refusal(
+    "UNDEFINED_VALUE",
+    "Undefined values are not allowed",
+    ": pass null, or set transform: { undefined: null }",
+  );
+}
+
 /** What PostgreSQL reads as a boolean. postgres.js sends false for all but `true` itself. */
 const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i,
   FALSE_TEXT = /^(?:f|false|n|no|off|0|)$/i;
@@ -76,7 +82,7 @@ export class StatementValues implements ValueFormat {
       const value = this.#withFallback(unwrapped(one));
       // `transform.undefined` does not apply to `sql.json(undefined)`.
       if ((one instanceof Typed ? one.value : value) === undefined) {
-        throw refusal("UNDEFINED_VALUE", UNDEFINED);
+        throw undefinedValue();
       }
       if (one instanceof Typed) return new Typed(value, one.type, one.array);
       // The driver would send it as a text before it knows the type.
@@ -117,7 +123,7 @@ export class StatementValues implements ValueFormat {
 
   #arrayText(list: readonly unknown[], element: number): string | undefined {
     const items = list.flat(MAX_DIMENSIONS);
-    if (items.includes(undefined)) throw refusal("UNDEFINED_VALUE", UNDEFINED);
+    if (items.includes(undefined)) throw undefinedValue();
     const hasRule = element === BOOL || DATE_TYPES.includes(element);
     const hasObjects = items.some((one) =>
       one instanceof Typed || STRING_TYPES.includes(element) && typeof one === "object"

@@ -128,7 +128,10 @@ class Query {
   }
 
   cancel(): never {
-    return leftOut("cancel()", "Use db.query(text, values, { signal }), or statement_timeout")();
+    return leftOut(
+      "cancel()",
+      "Use statement_timeout, or postgres(db) in db.withSession(work, { signal })",
+    )();
   }
 
   describe(): never {

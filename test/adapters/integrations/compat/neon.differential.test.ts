@@ -67,7 +67,7 @@ const CASES: Record<string, Case> = {
     sql.transaction([
       sql`set work_mem = '5MB'`,
       sql`create temp table t2 on commit drop as select 1 a`,
-      sql`select * from t2`,
+      sql`select a + 0 b from t2`,
       sql`reset work_mem`,
     ]),
   "an empty list": (sql) => sql.transaction([]),
