@@ -230,7 +230,7 @@ class CallOperation implements Operation {
     this.startedAt = this.now;
     this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
-    this.connectTimeoutMs = call.native?.connectTimeoutMs || Infinity;
+    this.connectTimeoutMs = call.native?.connectTimeoutMs || scope.client.settings.maxConnectWaitMs;
     this.connectBy = this.now + this.connectTimeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;

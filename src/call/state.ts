@@ -44,6 +44,8 @@ export interface CallSettings extends RoutingSettings, ColumnSettings {
   /** A retry budget that the user has set also limits the unsent calls that leave a failing server. */
   readonly isRetryBudgetGiven: boolean;
   readonly execution: ExecutionStrategy;
+  /** That of the first endpoint's connector, or `Infinity`. */
+  readonly maxConnectWaitMs: number;
   /** When a hedged read sends its second attempt; `undefined`: reads are not hedged. */
   readonly hedge: HedgeStrategy | undefined;
 }
@@ -194,8 +196,6 @@ export interface NativeStatement {
   readonly receiver?: RunOptions["receiver"];
   /** The longest wait for a server that gives no connection. Not for a busy pool, nor for the statement. 0: no limit. */
   readonly connectTimeoutMs?: number | undefined;
-  /** Makes the error at the end of that wait. */
-  readonly timedOut?: (cause: Error) => Error;
   /** Replaces the check of session state behind a pooler (`refuse-session-state.ts`). */
   readonly refuseLeak?: (
     endpoint: HealthEndpoint,

@@ -82,6 +82,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
       { ...group("readPreference"), mode: "primary", tags: [] },
     balance: read(given["balance"], readBalance) ?? DEFAULT_BALANCING,
     execution,
+    maxConnectWaitMs: endpoints[0]?.connector?.maxConnectWaitMs ?? Infinity,
     circuit,
     retryBudget: group("retryBudget"),
     isRetryBudgetGiven: given["retryBudget"] !== undefined,

@@ -477,6 +477,8 @@ export interface Connector {
   readonly hasFixedRole?: boolean;
   /** @internal Whether another client of this process has had an answer from its address. */
   readonly knownAddress?: { readonly hasAnswered: boolean };
+  /** @internal Another driver's connect timeout, which also ends a call's wait for a server that gives no connection. */
+  readonly maxConnectWaitMs?: number;
   /** The address at which replicas reach this server (`host:port`). Absent: unknown. */
   readonly followAt?: string;
   /**

@@ -36,7 +36,7 @@ import { type SessionNeeds, SessionStateTracker } from "./state/needs.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import type { RawRow } from "../../../src/model/result.ts";
 import type { HiddenEffects } from "./state/catalog.ts";
-import { connectTimeoutError, LOST, toFatalError } from "./to-pg-error.ts";
+import { LOST, toFatalError } from "./to-pg-error.ts";
 
 /**
  * A checked-out client that is idle this long gives its connection to waiting calls, because the application may be
@@ -268,7 +268,6 @@ export class OwnConnection extends LeaseOwner {
       onSent: this.#onSent,
       owner,
       refuseLeak: refuseNativeLeak,
-      timedOut: connectTimeoutError,
       connectTimeoutMs: +(this.#group.options.connectionTimeoutMillis ?? 0),
     };
   }

@@ -6,13 +6,7 @@
 
 import { constants } from "node:os";
 import pg from "pg";
-import {
-  type ErrorFacts,
-  type HoldfastError,
-  isHoldfastError,
-  type QueryError,
-  UnavailableError,
-} from "../../../src/errors.ts";
+import { type HoldfastError, isHoldfastError, type QueryError } from "../../../src/errors.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-error-fields.ts";
 
@@ -94,15 +88,5 @@ function systemError(error: HoldfastError, networkCode: string): Error {
     code,
     ...(number === undefined ? undefined : { errno: -number }),
     syscall: error.attempts === 0 || code === "ECONNREFUSED" ? "connect" : "read",
-  });
-}
-
-/** The error when `connectionTimeoutMillis` expires. It has the message of `pg`, and the code of the last failure. */
-export function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
-  return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
-    ...cause,
-    cause,
-    kind: "unavailable",
-    networkCode: cause.networkCode ?? "CONNECT_TIMEOUT",
   });
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { DeadlineError, NoPrimaryError } from "../../errors.ts";
+import { DeadlineError, type ErrorFacts, NoPrimaryError, UnavailableError } from "../../errors.ts";
 import type { WaitEnd } from "../../async/wait.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { retryLogin } from "../../call/retry/decide-retry.ts";
@@ -145,7 +145,7 @@ function leave(
   throwIfEnded(operation, end, "while the call waited for an endpoint");
   if (call.state !== "admitted" || operation.now >= operation.deadlineAt) {
     if (isCounted(policy)) client.waitQueue.counts.expired++;
-    if (call.until === operation.connectBy) throw operation.native?.timedOut?.(cause()) ?? cause();
+    if (call.until === operation.connectBy) throw connectTimeoutError(cause());
     throw policy.failsWith === "cause" ? cause() : noPrimaryError(client, call);
   }
   // What the call has found out is from before the change that it waited for.
@@ -184,4 +184,14 @@ function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCal
     "window",
     { ...facts, retryAfterMs: minBetweenMs },
   );
+}
+
+/** The error when the connect timeout of another driver expires. It has the message of `pg`, and the code of the last failure. */
+function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
+  return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
+    ...cause,
+    cause,
+    kind: "unavailable",
+    networkCode: cause.networkCode ?? "CONNECT_TIMEOUT",
+  });
 }

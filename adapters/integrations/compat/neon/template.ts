@@ -18,7 +18,8 @@ export interface ParameterizedQuery {
   /** The text. */
   readonly query: string;
   /** The values. */
-  readonly params: readonly unknown[];
+  // oxlint-disable-next-line typescript/no-explicit-any -- programs pass them on to other drivers
+  readonly params: any[];
 }
 
 /** The result of `sql.unsafe()`. */
@@ -43,7 +44,7 @@ export class SqlTemplate {
   /** The text and the values that are sent, with those of nested statements. */
   toParameterizedQuery(): ParameterizedQuery {
     const { text: query, params } = render(this.fragment, "postgres");
-    return { query, params };
+    return { query, params: [...params] };
   }
 }
 

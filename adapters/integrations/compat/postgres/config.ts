@@ -4,9 +4,14 @@
  * @module
  */
 
-import { type Holdfast, OptionError, type OptionProblem, type Session } from "../../../../mod.ts";
+import {
+  type Holdfast,
+  OptionError,
+  type OptionProblem,
+  type PoolOptions,
+  type Session,
+} from "../../../../mod.ts";
 import { quietly } from "../../../../src/model/quietly.ts";
-import type { ClientOptions } from "../../../connectors/postgres/connect.ts";
 import { readConnectionString } from "../../../shared/postgres/config/connection-string.ts";
 import { accountOf, readVariable } from "../../../shared/postgres/config/environment.ts";
 import {
@@ -21,7 +26,8 @@ import type { CustomTypes, Options, ParsedOptions, PostgresType } from "./types.
 /** The arguments of `connect()`. */
 export interface ClientConfig {
   readonly server: PostgresOptions & { readonly url: string };
-  readonly client: ClientOptions;
+  readonly pool: PoolOptions;
+  readonly connectMs: number;
 }
 
 export interface Config extends Transform {
@@ -74,7 +80,11 @@ export function readConfig(url: string | undefined, given: Options): Config {
   for (const name of [...Object.keys(DEFAULTS), "sslmode", "user", "password", "dbname"]) {
     parts.delete(name);
   }
-  const target = { server: serverOf(options, parts), client: clientOptionsOf(options) };
+  const target = {
+    server: serverOf(options, parts),
+    pool: poolOf(options),
+    connectMs: secondsToMs(options.connect_timeout || Infinity),
+  };
   return configOf(target, options, problems);
 }
 
@@ -219,17 +229,13 @@ function tlsOf(ssl: unknown): NonNullable<PostgresOptions["tls"]> {
   return ssl === "require" || ssl === "allow" ? "require" : "verify-full";
 }
 
-function clientOptionsOf(options: ParsedOptions): ClientOptions {
-  const pool = {
+function poolOf(options: ParsedOptions): PoolOptions {
+  return {
     max: options.max,
     maxPipeline: Math.min(Math.max(Number(options.max_pipeline), 1), 1_000),
     idleTimeoutMs: secondsToMs(options.idle_timeout),
     maxLifetimeMs: secondsToMs(options.max_lifetime),
     allowExitOnIdle: true,
-  };
-  return {
-    pool,
-    execution: { timeout: { connectionMs: secondsToMs(options.connect_timeout || Infinity) } },
   };
 }
 

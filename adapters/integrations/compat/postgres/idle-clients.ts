@@ -48,9 +48,7 @@ export class Clients {
     const idle = this.#idle;
     const own = idle.findLastIndex(({ lastUser }) => lastUser === this);
     const at = own >= 0 ? own : idle.findLastIndex(({ key }) => key === this.#key);
-    const { server, client } = this.#config;
-    const db = (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ??
-      connect(Object.assign(postgres(server), { knownAddress: this.address }), client);
+    const db = (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ?? this.#connect();
     if (isWorkerd) this.#add(db);
     return db;
   }
@@ -66,6 +64,15 @@ export class Clients {
     const closed = this.#idle.filter(isClosed);
     if (!isWorkerd) { for (const one of closed) this.#idle.splice(this.#idle.indexOf(one), 1); }
     await Promise.all(closed.map(({ db }) => db.end({ timeout: Infinity })));
+  }
+
+  #connect(): Holdfast {
+    const { server, pool, connectMs } = this.#config;
+    const connector = Object.assign(postgres(server), {
+      knownAddress: this.address,
+      maxConnectWaitMs: connectMs,
+    });
+    return connect(connector, { pool, execution: { timeout: { connectionMs: connectMs } } });
   }
 
   #add(db: Holdfast): void {

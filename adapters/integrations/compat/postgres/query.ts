@@ -70,9 +70,10 @@ class Query {
     onRows?: ((rows: unknown) => unknown) | null,
     onError?: ((error: unknown) => unknown) | null,
   ): Promise<unknown> {
-    const result = this.#lazy ??
-      (this.#result ??= this.#run(() => render(this.#parts.text, "postgres")));
-    return result.then(onRows, onError);
+    if (!this.#lazy) return this.#start().then(onRows, onError);
+    // The promise that `execute()` has left is another one than this caller's.
+    this.#result?.catch(() => {});
+    return this.#lazy.then(onRows, onError);
   }
 
   catch(onError?: (error: unknown) => unknown): Promise<unknown> {
@@ -85,9 +86,7 @@ class Query {
 
   /** A failure is an unhandled rejection only if nobody has asked for the result by then. */
   execute(): this {
-    const result = this.#lazy
-      ? this.#lazy.then()
-      : this.#result ??= this.#run(() => render(this.#parts.text, "postgres"));
+    const result = this.#start();
     if (this.#place.onError) result.catch(() => {});
     return this;
   }
@@ -144,6 +143,11 @@ class Query {
 
   writable(): never {
     return leftOut("writable()", USE_COPY)();
+  }
+
+  #start(): Promise<unknown> {
+    return this.#result ??= this.#lazy?.then() ??
+      this.#run(() => render(this.#parts.text, "postgres"));
   }
 
   /** Each list is handed over with the function that lets the cursor go on. */

@@ -143,7 +143,7 @@ export type UnsafeQueryOptions = Optional<Record<"prepare" | "simple", boolean>>
 /** One listener of `sql.listen()`. */
 export interface ListenMeta {
   /** Ends its subscription. */
-  unlisten(): Promise<void>;
+  readonly unlisten: () => Promise<void>;
 }
 /** The result of `sql.listen()`. */
 export type ListenRequest = Promise<ListenMeta>;

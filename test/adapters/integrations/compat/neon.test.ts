@@ -173,7 +173,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
   });
 
   test("a detached query() runs", async () => {
-    const { query } = neon(url);
+    const query = Reflect.get(neon(url), "query");
     expect((await query("select 1 a", [], { fullResults: true })).rows).toEqual([{ a: 1 }]);
   });
 

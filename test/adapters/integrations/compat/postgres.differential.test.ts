@@ -64,7 +64,7 @@ const CASES: Record<string, Case> = {
   "names in a fragment of their own": (sql) =>
     sql`select id from users where id in (1) order by ${sql`${sql(["age"])}`}`,
   "select of an object": (sql) => sql`select ${sql({ a: 1, b: "x", c: true }, "a", "c")}`,
-  "a forgotten tag": async (sql) => await (sql("delete from users") as never),
+  "a forgotten tag": async (sql) => await (sql("delete from users") as never as Promise<unknown>),
   "json": (sql) =>
     sql`select ${sql.json(true)} a, ${sql.json("x")} b, ${sql.json(null)} c, ${sql.json([1])} d, ${
       sql.json(1)

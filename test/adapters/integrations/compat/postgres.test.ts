@@ -17,6 +17,7 @@ import { findHoldfastError, type Holdfast } from "../../../../mod.ts";
 import {
   type Cluster,
   startCluster,
+  startProxy,
   until,
   whyNoCluster,
   writeOwned,
@@ -318,6 +319,26 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     expect(findHoldfastError(late)?.code).toBe("DEADLINE");
   });
 
+  test("connect_timeout ends the wait for a silent server, and not that for a busy pool", async () => {
+    await using proxy = await startProxy(cluster.primary.port);
+    await proxy.behave({ kind: "blackHole" });
+    const silent = open({ port: proxy.port, connect_timeout: 0.1 });
+    const error = await failureOf(silent`select 1`);
+    expect(error).toMatchObject({
+      code: "CONNECT_TIMEOUT",
+      message: expect.not.stringMatching(/waited \d{5} ms/),
+    });
+    const busy = open({ max: 2, connect_timeout: 0.5 });
+    await until(() => Promise.all([busy`select pg_sleep(0.01)`, busy`select pg_sleep(0.01)`]), {
+      what: "it is connected",
+    });
+    expect(
+      await Promise.all(
+        [1, 2, 3].map((n) => busy.begin((tx) => tx`select pg_sleep(${n < 3 ? 0.7 : 0})`)),
+      ),
+    ).toHaveLength(3);
+  });
+
   test("listen() receives notifications again after its connection was lost", async () => {
     const sql = open(named()), payloads: string[] = [], onListen = vi.fn<() => void>();
     const { unlisten } = await sql.listen("News", (payload) => payloads.push(payload), onListen);
@@ -344,6 +365,12 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
   describe("on a holdfast client", () => {
     const TENANT = (sql: Sql) => sql`select current_setting('app.tenant', true) tenant`;
     const as = (tenant: string) => ({ settings: { "app.tenant": tenant } });
+
+    test("a started statement whose error is caught later is no unhandled rejection", async () => {
+      const sql = open({}, client(url));
+      expect(await failureOf(sql`select 1 / 0`.execute())).toMatchObject({ code: "22012" });
+      expect(await failureOf(sql`select 1 / 0`.forEach(() => {}))).toMatchObject({ code: "22012" });
+    });
 
     test("reads go to a replica, and see the tag's writes", async () => {
       const db = client([url, cluster.replicas[0]?.url()], { readPreference: "secondary" }),

@@ -48,9 +48,8 @@ export function shown(value: unknown): string {
 
 /** An error of the server with all its fields, but for where in the protocol the server has noticed it. */
 export function serverError(error: Error): object {
-  const { routine: _r, file: _f, line: _l, where: _w, ...fields } = { ...error } as Record<
-    string,
-    unknown
-  >;
+  const { routine: _r, file: _f, line: _l, where: _w, ...fields } = Object.fromEntries(
+    Object.entries(error),
+  );
   return { ...fields, message: error.message };
 }
