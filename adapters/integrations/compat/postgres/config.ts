@@ -212,6 +212,9 @@ function serverOf(options: ParsedOptions, parts: Map<string, string>): ClientCon
       Object.entries(settings).filter(([name, value]) => value && !parts.has(name)),
     ),
     onNotice: options.onnotice as PostgresOptions["onNotice"] || logNotice,
+    // Two options of holdfast, which its warnings and errors name.
+    ...options.timestamp && { timestamp: options.timestamp },
+    ...options.directUrl && { directUrl: options.directUrl },
     // postgres.js does nothing to bypass Hyperdrive's cache.
     ...host.some(isHyperdriveHost) && { cached: false },
   };

@@ -56,6 +56,10 @@ export function toPostgresError(error: unknown): unknown {
   return new PostgresError(Object.fromEntries(fields), { cause: error });
 }
 
+export function rethrow(error: unknown): never {
+  throw toPostgresError(error);
+}
+
 const NAMES: Readonly<Record<string, keyof ServerFields>> = {
   schema: "schema_name",
   table: "table_name",

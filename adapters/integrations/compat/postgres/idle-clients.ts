@@ -2,7 +2,7 @@
  * The holdfast clients that no tag is using. A tag takes one for as long as it has work, and has its `max` connections to
  * itself. The next tag with an equal configuration finds them open, so a `postgres(url)` that is never ended leaks none.
  *
- * In Workers each request has pools of its own, so there all tags of a configuration use one client at once.
+ * In Workers each request has pools of its own. So a client stays in the list there, and is taken for one request only.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import type { ClientConfig } from "./config.ts";
 
 /** The most idle clients of configurations that differ at most in their functions (our choice). */
 const MAX_IDLE = 8;
-/** The clients of an evicted configuration are closed by the garbage collector, once its tags are gone (our choice). */
+/** The idle clients of an older configuration are closed (our choice). */
 const MAX_CONFIGURATIONS = 32;
 
 interface IdleClient {
@@ -26,6 +26,18 @@ interface IdleClient {
 }
 
 const idleByConfig = new Map<string, IdleClient[]>();
+/** In Workers: the pools that a tag is using. */
+const taken = new WeakSet<object>();
+
+/** What owns a client's connections now: the client, or in Workers one request of it. */
+export function poolsOf(db: Holdfast): object {
+  return isWorkerd ? db["~current"]()["~parts"].scope : db;
+}
+
+/** In Workers other requests may be using it, and it has no connection beyond theirs. */
+function evict(clients: readonly IdleClient[]): void {
+  if (!isWorkerd) { for (const { db } of clients) void db.close(); }
+}
 
 /** The clients as one tag sees them. */
 export class Clients {
@@ -34,36 +46,53 @@ export class Clients {
   readonly #key: string;
   /** Oldest first. */
   readonly #idle: IdleClient[];
+  /** In Workers: those that it has taken. */
+  readonly #used = new Set<Holdfast>();
 
   constructor(config: ClientConfig) {
     this.#config = config;
     this.#key = configKey(config);
+    this.address = knownAddress(config.server.url);
     // A function that is written into the call, as `onnotice: () => {}`, is another one in each request.
     const withoutFunctions = this.#key.replace(/#\d+/g, "");
-    this.address = knownAddress(config.server.url);
+    const [oldest] = idleByConfig.values();
+    if (idleByConfig.size === MAX_CONFIGURATIONS && !idleByConfig.has(withoutFunctions)) {
+      evict(oldest?.splice(0) ?? []);
+    }
     this.#idle = recentEntry(idleByConfig, withoutFunctions, () => [], MAX_CONFIGURATIONS);
   }
 
   take(): Holdfast {
+    if (isWorkerd) return this.#takeForRequest();
     const idle = this.#idle;
     const own = idle.findLastIndex(({ lastUser }) => lastUser === this);
     const at = own >= 0 ? own : idle.findLastIndex(({ key }) => key === this.#key);
-    const db = (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ?? this.#connect();
-    if (isWorkerd) this.#add(db);
-    return db;
+    return (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ?? this.#connect();
   }
 
   giveBack(db: Holdfast): void {
-    if (!isWorkerd) this.#add(db);
+    if (isWorkerd) taken.delete(poolsOf(db));
+    else this.#add(db);
   }
 
-  /** Closes the connections that this tag has used last. In Workers those are the request's, and the client stays. */
+  /** Closes the idle connections that this tag has used last. In Workers those are the request's, and the clients stay. */
   async close(): Promise<void> {
-    const isClosed = ({ key, lastUser }: IdleClient) =>
-      isWorkerd ? key === this.#key : lastUser === this;
-    const closed = this.#idle.filter(isClosed);
-    if (!isWorkerd) { for (const one of closed) this.#idle.splice(this.#idle.indexOf(one), 1); }
-    await Promise.all(closed.map(({ db }) => db.end({ timeout: Infinity })));
+    const own = this.#idle.filter(({ lastUser }) => !isWorkerd && lastUser === this);
+    for (const one of own) this.#idle.splice(this.#idle.indexOf(one), 1);
+    const closed = [
+      ...own.map(({ db }) => db),
+      ...[...this.#used].filter((db) => !taken.has(poolsOf(db))),
+    ];
+    await Promise.all(closed.map((db) => db.end({ timeout: Infinity })));
+  }
+
+  #takeForRequest(): Holdfast {
+    const free = this.#idle.find(({ db, key }) => key === this.#key && !taken.has(poolsOf(db)))?.db;
+    const db = free ?? this.#connect();
+    if (!free) this.#add(db);
+    taken.add(poolsOf(db));
+    this.#used.add(db);
+    return db;
   }
 
   #connect(): Holdfast {
@@ -76,8 +105,7 @@ export class Clients {
   }
 
   #add(db: Holdfast): void {
-    if (this.#idle.push({ db, key: this.#key, lastUser: this }) <= MAX_IDLE) return;
-    const oldest = this.#idle.shift();
-    if (!isWorkerd) void oldest?.db.close();
+    const count = this.#idle.push({ db, key: this.#key, lastUser: this });
+    if (count > MAX_IDLE) evict(this.#idle.splice(0, 1));
   }
 }

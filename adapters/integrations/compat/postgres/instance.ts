@@ -9,29 +9,46 @@ import {
   type ReservedConnection,
   type Session,
   type Subscription,
+  type Transaction,
   UsageError,
 } from "../../../../mod.ts";
 import { readEndTimeout } from "../../../../src/client/usage.ts";
-import type { Plan } from "../../../../src/statement/statement-cache.ts";
+import type { Handle } from "../../../../src/lazy-sql.ts";
+import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
 import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
 import { type Config, secondsToMs } from "./config.ts";
 import { refusal } from "./errors.ts";
-import { Clients } from "./idle-clients.ts";
-import { OneConnection, reserveOn } from "./one-connection.ts";
+import { Clients, poolsOf } from "./idle-clients.ts";
+import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
+import type { Place } from "./query.ts";
+import type { Runner } from "./send.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 
-export class Instance {
+/** With `max: 1`, by the owner of the connections. */
+const sessions = new WeakMap<object, OneConnection>();
+
+/** Closes the client that a tag has kept, once nobody can use the tag. In Workers its connections end with their request. */
+const unreachable = isWorkerd
+  ? undefined
+  : new FinalizationRegistry<[Holdfast, Set<Subscription>]>(([db, subscriptions]) => {
+    sessions.get(db)?.release();
+    if (subscriptions.size === 0) void db.close();
+  });
+
+export class Instance implements Place {
+  readonly config: Config;
   /** The application's client, if it gave one. That stays open. */
-  readonly given: Holdfast | Session | undefined;
-  readonly #config: Config;
+  readonly handle: Holdfast | Session | undefined;
   readonly #clients: Clients | undefined;
   /** The client that it has taken. */
   #db: Holdfast | undefined;
-  /** With `max: 1`. In Workers each request has its own, as it has its own connections. */
-  readonly #sessions = new WeakMap<object, OneConnection>();
+  /** Whether a statement may have left a tenant, a lock or a transaction in a session. Then no other tag gets the client. */
+  #keepsClient = false;
+  /** The reserved connections on which a statement has shown that it leaves state. */
+  readonly #withState = new WeakSet<object>();
   /** Rejects each running call. */
   readonly #running = new Set<(error: Error) => void>();
   readonly #subscriptions = new Set<Subscription>();
@@ -40,50 +57,53 @@ export class Instance {
 
   constructor(config: Config) {
     const { target } = config;
-    this.#config = config;
+    this.config = config;
     if ("server" in target) this.#clients = new Clients(target);
-    else this.given = target;
+    else this.handle = target;
   }
 
-  /** Runs one statement. `caller` is the application's session that it runs for. */
-  run<T>(
-    text: string,
-    work: (on: Session | ReservedConnection, plan: Plan) => Promise<T>,
-    caller?: Holdfast | Session,
-  ): Promise<T> {
-    return this.withSession((session, one) => {
-      const plan = session["~planOf"](text);
+  run<T>(text: string, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T> {
+    return this.withSession((session) => {
+      const plan = session["~planOf"](text), one = this.#oneConnection();
+      if (!one && controlsTransaction(plan)) throw refusal("UNSAFE_TRANSACTION", USE_SESSION);
+      if (!one) refuseSessionUse(plan, USE_SESSION);
+      this.#note(plan);
       if (one) return one.run(session, plan, (on) => work(on, plan));
-      if (controlsTransaction(plan)) throw refusal("UNSAFE_TRANSACTION", USE_SESSION);
-      refuseSessionUse(plan, USE_SESSION);
-      return work(session, plan);
-    }, caller);
+      // Only a reserved connection returns each result of a script.
+      if (plan.classification.statements <= 1) return work(session, plan);
+      return this.#onReserved(session, (on) => this.placeOn(on).run(text, work));
+    }, caller as Session | undefined); // it was made on `handle`
   }
 
-  /** Runs `work` on a connection of its own. It has to pass its statements to `note`. */
-  withConnection<T>(
-    work: (connection: ReservedConnection, note?: (plan: Plan) => void) => Promise<T>,
-  ): Promise<T> {
-    return this.withSession(async (session, one) => {
-      if (one) {
-        return await one.reserve(session, (on) => work(on, (plan) => one.noteStatement(plan)));
-      }
-      const connection = await reserveOn(session);
-      return await work(connection).finally(() => void connection.release());
-    });
+  /** The place of the statements of one of its transactions or reserved connections. */
+  placeOn(on: Transaction | ReservedConnection): Place {
+    const run: Place["run"] = (text, work) => {
+      const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
+      this.#note(plan);
+      this.#oneConnection()?.noteStatement(plan);
+      if (plan.classification.leavesState) this.#withState.add(on);
+      return work(on, plan);
+    };
+    return { config: this.config, handle: this.handle && on, run };
+  }
+
+  /** Runs `work` on a connection of its own. Its statements have to go through `placeOn`. */
+  withConnection<T>(work: (connection: ReservedConnection) => Promise<T>): Promise<T> {
+    return this.withSession((session) =>
+      this.#oneConnection()?.reserve(session, work) ?? this.#onReserved(session, work)
+    );
   }
 
   /** Counts `work` as running, and keeps the client until it ends. */
   withSession<T>(
-    work: (session: Session, one: OneConnection | undefined) => Promise<T>,
-    caller: Holdfast | Session | undefined = this.given,
+    work: (session: Session) => Promise<T>,
+    caller: Holdfast | Session | undefined = this.handle,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#ending) throw refusal("CONNECTION_ENDED", "sql.end() was called");
       const run = async (): Promise<T> => {
         try {
-          const session = caller ? sessionOf(caller) : this.#take()["~current"]();
-          const result = await work(session, this.#oneConnection());
+          const result = await work(caller ? sessionOf(caller) : this.#take()["~current"]());
           if (this.#clients) this.#clients.address.hasAnswered = true;
           return result;
         } finally {
@@ -102,7 +122,7 @@ export class Instance {
     onListen?: () => void,
   ): Promise<object> {
     return this.withSession(async () => {
-      const db = this.given ?? this.#take();
+      const db = this.handle ?? this.#take();
       if (!isClient(db)) {
         throw new UsageError("A session cannot listen: pass the client to postgres()");
       }
@@ -138,17 +158,39 @@ export class Instance {
     });
     clearTimeout(timer);
     const db = this.#db, subscriptions = [...this.#subscriptions];
-    const isLate = this.#running.size > 0;
+    const timeout = this.#running.size > 0 ? 0 : Infinity;
     for (const reject of this.#running) reject(destroyed());
-    if (isLate) this.#db = undefined;
+    this.#oneConnection()?.release();
+    this.#db = undefined;
     this.#subscriptions.clear();
+    unreachable?.unregister(this);
     await Promise.all([
-      isLate && db?.end({ timeout: 0 }),
+      db?.end({ timeout }),
+      this.#clients?.close(),
       ...subscriptions.map((one) => one.unlisten()),
     ]);
-    this.#oneConnection()?.release();
-    this.#giveBackIfIdle();
-    await this.#clients?.close();
+  }
+
+  #note(plan: Plan): void {
+    const { callsUnknown, leavesState, queryType } = plan.classification;
+    const mayLeaveState = callsUnknown || leavesState || queryType === "procedure" ||
+      controlsTransaction(plan);
+    if (!mayLeaveState || this.#keepsClient || !this.#db) return;
+    this.#keepsClient = true;
+    unreachable?.register(this, [this.#db, this.#subscriptions], this);
+  }
+
+  async #onReserved<T>(
+    session: Session,
+    work: (connection: ReservedConnection) => Promise<T>,
+  ): Promise<T> {
+    const connection = await reserveOn(session);
+    try {
+      return await work(connection);
+    } finally {
+      if (this.handle || this.#withState.has(connection)) void connection.release();
+      else releaseWithoutReset(connection);
+    }
   }
 
   #take(): Holdfast {
@@ -156,19 +198,17 @@ export class Instance {
   }
 
   #oneConnection(): OneConnection | undefined {
-    const { max, idle_timeout: idle, max_lifetime: lifetime } = this.#config.options;
+    const { max, idle_timeout: idle, max_lifetime: lifetime } = this.config.options;
     if (max !== 1 || !this.#db) return undefined;
-    const scope = isWorkerd ? this.#db["~current"]()["~parts"].scope : this;
-    const one = this.#sessions.get(scope) ??
-      new OneConnection(secondsToMs(idle || lifetime), () => this.#giveBackIfIdle());
-    this.#sessions.set(scope, one);
-    return one;
+    const pools = poolsOf(this.#db);
+    if (!sessions.has(pools)) sessions.set(pools, new OneConnection(secondsToMs(idle || lifetime)));
+    return sessions.get(pools);
   }
 
   #giveBackIfIdle(): void {
     if (this.#running.size > 0) return;
     this.#onIdle?.();
-    if (!this.#db || this.#subscriptions.size > 0 || this.#oneConnection()?.isReserved) return;
+    if (!this.#db || this.#keepsClient || this.#subscriptions.size > 0) return;
     this.#clients?.giveBack(this.#db);
     this.#db = undefined;
   }

@@ -16,7 +16,7 @@ import { clientIn } from "../statements.ts";
 import { CASES, type ForNames, type ForResults, type Rename } from "./cases.ts";
 import { configOfClient, readConfig } from "./config.ts";
 import { PostgresError } from "./errors.ts";
-import { rootTag } from "./tags.ts";
+import { rootTag } from "./root-tag.ts";
 // deno-fmt-ignore
 import type {
   ArrayParameter, Column, ConnectionParameters, CustomTypes, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest,

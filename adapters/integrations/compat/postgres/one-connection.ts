@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { ReservedConnection, Session } from "../../../../mod.ts";
+import { type ReservedConnection, type Session, UsageError } from "../../../../mod.ts";
 import { isPureRead } from "../../../../src/statement/classify.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
@@ -14,10 +14,16 @@ export function reserveOn(session: Session): Promise<ReservedConnection> {
   return session.reserve({ timeoutMs: timeoutOf(session), idleTimeoutMs: 0 });
 }
 
+/** Without the reset, what functions have left in the session stays, as after a usual call. Only on a tag's own client. */
+export function releaseWithoutReset(connection: ReservedConnection): void {
+  const host = connection["~transferHost"];
+  if (host.kind === "reserved") host.owner.needsReset = false;
+  void connection.release();
+}
+
 export class OneConnection {
-  /** How long an unused session is kept; 0: until `release()`. */
+  /** How long an unused session is kept; 0: until its client is closed. */
   readonly #idleMs: number;
-  readonly #onRelease: () => void;
   #connection: ReservedConnection | undefined;
   #hasState = false;
   #isLost = false;
@@ -26,13 +32,8 @@ export class OneConnection {
   /** If the last turns are reads: the turn before them. Reads need not wait for each other. */
   #beforeReads: Promise<unknown> | undefined;
 
-  constructor(idleMs: number, onRelease: () => void) {
+  constructor(idleMs: number) {
     this.#idleMs = idleMs;
-    this.#onRelease = onRelease;
-  }
-
-  get isReserved(): boolean {
-    return this.#connection !== undefined;
   }
 
   /** Runs one statement, after those already asked for. */
@@ -41,9 +42,18 @@ export class OneConnection {
     plan: Plan,
     work: (on: Session | ReservedConnection) => Promise<T>,
   ): Promise<T> {
-    const needsSession = plan.loss !== undefined || plan.classification.leavesState ||
+    const { classification, loss } = plan;
+    const needsSession = loss !== undefined || classification.leavesState ||
+      classification.statements > 1 ||
       controlsTransaction(plan);
-    return this.#inTurn(isPureRead(plan.classification) && !needsSession, () => {
+    return this.#inTurn(isPureRead(classification) && !needsSession, () => {
+      // The last insert may have been another tag's, or have run on another connection.
+      if (
+        !this.#connection && plan.session?.some(({ reads }) => reads !== undefined) &&
+        classification.statements === 1
+      ) {
+        throw new UsageError(`${loss?.[0]}. Let the insert return it, or run both in sql.begin()`);
+      }
       if (!needsSession && !this.#connection) return work(session);
       this.noteStatement(plan);
       return this.#onConnection(session, work);
@@ -62,10 +72,10 @@ export class OneConnection {
   /** Ends the session. */
   release(): void {
     clearTimeout(this.#timer);
-    void this.#connection?.release();
+    if (this.#connection && !this.#hasState) releaseWithoutReset(this.#connection);
+    else void this.#connection?.release();
     this.#connection = undefined;
     this.#hasState = this.#isLost = false;
-    this.#onRelease();
   }
 
   #inTurn<T>(isRead: boolean, work: () => Promise<T>): Promise<T> {
@@ -86,14 +96,17 @@ export class OneConnection {
     try {
       return await work(connection);
     } finally {
-      const isIdle = connection.transactionState === "idle";
       if (this.#connection === connection) {
-        clearTimeout(this.#timer);
-        if (this.#isLost || isIdle && !this.#hasState) this.release();
-        else if (isIdle && this.#idleMs > 0) {
-          this.#timer = setTimeout(() => this.release(), this.#idleMs);
-        }
+        this.#keepIfNeeded(connection.transactionState === "idle");
       }
+    }
+  }
+
+  #keepIfNeeded(isIdle: boolean): void {
+    clearTimeout(this.#timer);
+    if (this.#isLost || isIdle && !this.#hasState) this.release();
+    else if (isIdle && this.#idleMs > 0) {
+      this.#timer = setTimeout(() => this.release(), this.#idleMs);
     }
   }
 

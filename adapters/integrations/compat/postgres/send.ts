@@ -17,7 +17,6 @@ import { statementTexts } from "../../../../src/statement/statements.ts";
 import { stream } from "../../../../src/streaming/stream.ts";
 import { refuseScript, timeoutOf } from "../statements.ts";
 import type { Config } from "./config.ts";
-import { reserveOn } from "./one-connection.ts";
 import { arraysAsTexts, type StatementValues } from "./parameters.ts";
 import { columnsOf, needsLists, Result, resultOf, type RowForm, rowsOf } from "./results.ts";
 import type { Column } from "./types.ts";
@@ -78,20 +77,11 @@ function optionsOf(on: Runner, { parameters, config, form }: Request, more?: obj
   return Object.defineProperty(options, "values", { value });
 }
 
-/** Only a reserved connection returns each result of a script. In a transaction, single statements do the same. */
-async function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
-  const { text } = request.plan;
-  if ("savepoint" in on) {
-    return await Promise.all(
-      statementTexts(text, "postgres").map((one) => on.query(one, [], optionsOf(on, request))),
-    );
-  }
-  const connection = "reserve" in on ? await reserveOn(on) : on;
-  try {
-    return await connection.script(text, optionsOf(connection, request));
-  } finally {
-    if (connection !== on) void connection.release();
-  }
+/** A transaction returns only the last result of a script. Single statements do the same there. */
+function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
+  const { text } = request.plan, options = optionsOf(on, request);
+  if ("script" in on) return on.script(text, options);
+  return Promise.all(statementTexts(text, "postgres").map((one) => on.query(one, [], options)));
 }
 
 async function streamTo(

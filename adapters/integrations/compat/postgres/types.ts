@@ -68,6 +68,10 @@ export type Options<T extends CustomTypes = CustomTypes> = Optional<
     target_session_attrs: "read-write" | "read-only" | "primary" | "standby" | "prefer-standby";
     backoff: boolean | ((attempt: number) => number);
     connection: Optional<ConnectionParameters>;
+    /** holdfast's own option: the time zone of a `Date` in a `timestamp` or `date` column. */
+    timestamp: "utc" | "local";
+    /** holdfast's own option: the server's address behind a pooler, for `sql.listen()`. */
+    directUrl: string;
     types: T;
     transform: TransformFunctions;
     onnotice: (notice: Notice) => void;

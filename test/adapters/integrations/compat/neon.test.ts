@@ -14,9 +14,8 @@ import {
 import { findHoldfastError, type Holdfast } from "../../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Double, startDouble } from "../../connectors/neon/double.ts";
+import { failureOf } from "./statements.ts";
 
-const failureOf = (work: PromiseLike<unknown>) =>
-  work.then(() => expect.unreachable(), (error) => error);
 const DEFAULT_ENDPOINT = neonConfig.fetchEndpoint;
 
 describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, () => {

@@ -1,7 +1,7 @@
 /** The values and types of the differential tests, and what counts as the same outcome. */
 
 import { inspect } from "node:util";
-import fc from "fast-check";
+import { expect } from "vitest";
 
 export const SCHEMA = `
   create type mood as enum ('sad', 'ok');
@@ -34,8 +34,6 @@ export const VALUES: readonly unknown[] = [
   ["2026-03-01 10:00"], ["true"], [[1], [2]], [{ a: 1 }],
 ];
 
-export const anyValue: fc.Arbitrary<unknown> = fc.constantFrom(...VALUES);
-
 /** The text of a template, for types, which cannot be parameters. */
 export function template(...parts: string[]): TemplateStringsArray {
   return Object.assign(parts, { raw: parts });
@@ -52,4 +50,9 @@ export function serverError(error: Error): object {
     Object.entries(error),
   );
   return { ...fields, message: error.message };
+}
+
+// oxlint-disable-next-line typescript/no-explicit-any -- tests read any field
+export function failureOf(work: PromiseLike<unknown>): PromiseLike<any> {
+  return work.then(() => expect.unreachable(), (error: unknown) => error);
 }

@@ -1,0 +1,60 @@
+/**
+ * The tag that `postgres()` returns, with the members that those of transactions and reserved connections lack.
+ *
+ * @module
+ */
+
+import { leftOut } from "../statements.ts";
+import type { Config } from "./config.ts";
+import { PostgresError, rethrow } from "./errors.ts";
+import { Instance } from "./instance.ts";
+import { CLOSE } from "./send.ts";
+import { tagOf } from "./tag.ts";
+import { begin, type Work } from "./transactions.ts";
+import type { Sql } from "./types.ts";
+
+const FOR_DRIZZLE = {
+  get: leftOut(
+    "options.parsers or options.serializers",
+    'For Drizzle, use drizzle(connect(url)) of "holdfast/drizzle"; else the option types',
+  ),
+};
+
+export function rootTag(config: Config): Sql {
+  const instance = new Instance(config);
+  const members = {
+    begin: (first: string | Work, second?: Work) =>
+      (typeof first === "function" ? begin(instance, "", first) : begin(instance, first, second))
+        .catch(rethrow),
+    reserve: () =>
+      new Promise((onReserved, onError) => {
+        instance.withConnection((connection) =>
+          new Promise((released) => {
+            onReserved(
+              Object.assign(tagOf(instance.placeOn(connection)), {
+                release: () => released(undefined),
+              }),
+            );
+          })
+        ).catch(onError);
+      }).catch(rethrow),
+    listen: (...given: Parameters<Instance["listen"]>) => instance.listen(...given).catch(rethrow),
+    end: instance.end.bind(instance),
+    options: Object.defineProperties({ ...config.options }, {
+      parsers: FOR_DRIZZLE,
+      serializers: FOR_DRIZZLE,
+    }),
+    CLOSE,
+    END: CLOSE,
+    PostgresError,
+    subscribe: leftOut(
+      "subscribe()",
+      "Use sql.listen() with a trigger, or keep postgres.js for logical replication",
+    ),
+    largeObject: leftOut("largeObject()", "Use the functions lo_get() and lo_put()"),
+    close: leftOut("close()", "Use sql.end(), or the option idle_timeout"),
+  };
+  const sql = Object.assign(tagOf(instance), members);
+  const get = leftOut("sql.parameters", "Use select current_setting(…)");
+  return Object.defineProperty(sql, "parameters", { get }) as never; // the types of rows are the caller's claim
+}
