@@ -78,7 +78,7 @@ export class StatementValues implements ValueFormat {
       );
     }
     this.#config = config;
-    this.values = Array.from(given, (one) => {
+    this.values = [...given].map((one) => {
       const value = this.#withFallback(one instanceof Typed ? one.value : one);
       // `transform.undefined` does not apply to `sql.json(undefined)`.
       if ((one instanceof Typed ? one.value : value) === undefined) {
