@@ -8,8 +8,8 @@
  * @module
  */
 
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import {
   type ChunkingContext,
   type InputOptions,
@@ -81,15 +81,15 @@ export async function bundleInto(folder: string): Promise<void> {
 
 /** For this entry `require` returns the default export, as it does for postgres.js. */
 export const REQUIRED_AS_FUNCTION = "./compat/postgres";
+/** The file that returns it, in `dist/`. */
+export const FUNCTION_FILE = "commonjs/compat/postgres-function.cjs";
+/** The name under which that file requires the entry. It resolves as other entries do, so the core is loaded once. */
+export const FUNCTION_IMPORT = "#compat/postgres";
 
 function writeRequiredFunction(folder: string): void {
-  const name = fileNameOf(REQUIRED_AS_FUNCTION);
-  const exported = (all: string): string =>
-    `module.exports = Object.assign(${all}.default, ${all});\n`;
-  appendFileSync(join(folder, "commonjs", `${name}.cjs`), `\n${exported("exports")}`);
   writeFileSync(
-    join(folder, "bundled", `${name}.cjs`),
-    `const all = require("./${basename(name)}.js");\n${exported("all")}`,
+    join(folder, FUNCTION_FILE),
+    `const all = require("${FUNCTION_IMPORT}");\nmodule.exports = Object.assign(all.default, all);\n`,
   );
 }
 
@@ -140,14 +140,20 @@ function annotations(folder: string): Plugin {
 async function chunksOf(folder: string): Promise<NonNullable<OutputOptions["codeSplitting"]>> {
   const ofMain = await modulesUsedBy(join(folder, "mod.js"));
   const ofDriver = await modulesUsedBy(join(folder, "adapters/connectors/postgres/mod.js"));
+  const ofPostgresJs = await modulesUsedBy(join(folder, "adapters/connectors/postgres-js/mod.js"));
+  const neon = join(folder, "adapters/connectors/neon", sep);
   const portable = (name: string) => (id: string, graph: ChunkingContext) =>
     isPortable(id, graph) ? name : null;
   return {
     groups: [
-      { name: "core", test: (id) => ofMain.has(id) && ofDriver.has(id), priority: 3 },
-      { name: portable("driver"), test: (id) => ofDriver.has(id), minShareCount: 2, priority: 2 },
+      { name: "core", test: (id) => ofMain.has(id) && ofDriver.has(id), priority: 5 },
+      { name: portable("driver"), test: (id) => ofDriver.has(id), minShareCount: 2, priority: 4 },
+      // The rest of the driver, which needs Node's modules.
+      { name: "type-map", test: (id) => ofDriver.has(id) && ofPostgresJs.has(id), priority: 3 },
+      { name: "postgres", test: (id) => ofDriver.has(id), minShareCount: 2, priority: 2 },
       { name: "main", test: (id) => ofMain.has(id), priority: 1 },
-      { name: portable("shared"), minShareCount: 2 },
+      // Only `holdfast/neon` and `holdfast/compat/neon` share that connector.
+      { name: portable("shared"), test: (id) => !id.startsWith(neon), minShareCount: 2 },
     ],
   };
 }

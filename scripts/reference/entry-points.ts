@@ -6,9 +6,9 @@
  */
 
 import { entries } from "../api.ts";
-import { fileNameOf, REQUIRED_AS_FUNCTION } from "../bundle.ts";
+import { fileNameOf, FUNCTION_FILE, FUNCTION_IMPORT, REQUIRED_AS_FUNCTION } from "../bundle.ts";
 
-/** The text of `package.json` with current `exports` and `typesVersions`. */
+/** The text of `package.json` with current `exports`, `imports` and `typesVersions`. */
 export function withExports(text: string): string {
   const all = Object.entries(entries());
   const exports = {
@@ -18,7 +18,13 @@ export function withExports(text: string): string {
   // For `moduleResolution: node10`, which does not read `exports`.
   const subpaths = all.filter(([name]) => name !== ".")
     .map(([name, source]) => [name.slice(2), [builtPath(source, ".d.ts")]] as const);
-  return withFields(text, { typesVersions: { "*": Object.fromEntries(subpaths) }, exports });
+  const bun = `./dist/bundled/${fileNameOf(REQUIRED_AS_FUNCTION)}.js`;
+  const imports = { [FUNCTION_IMPORT]: { bun, ...requiredFiles(REQUIRED_AS_FUNCTION) } };
+  return withFields(text, {
+    typesVersions: { "*": Object.fromEntries(subpaths) },
+    imports,
+    exports,
+  });
 }
 
 /** The text of `deno.json` with a current import map. */
@@ -35,22 +41,30 @@ export function withPaths(text: string): string {
 /** The order matters: a resolver takes the first condition that matches. */
 function conditionsOf(name: string, source: string): object {
   const esm = `./dist/bundled/${fileNameOf(name)}.js`;
-  const required = name === REQUIRED_AS_FUNCTION ? esm.replace(/\.js$/, ".cjs") : esm;
   // Bun does not build a package that it installs from Git, so it needs the sources.
   const unbuilt = { "types@>=5": source, bun: source };
   return {
     require: {
       types: builtPath(source, ".d.cts"),
       ...unbuilt,
-      // Node, bundlers and wrangler can `require` an ES module, and get the same copy as with `import`.
-      "module-sync": required,
-      module: required,
-      workerd: required,
-      default: `./dist/commonjs/${fileNameOf(name)}.cjs`,
+      ...name === REQUIRED_AS_FUNCTION
+        ? { default: `./dist/${FUNCTION_FILE}` }
+        : requiredFiles(name),
     },
     types: builtPath(source, ".d.ts"),
     ...unbuilt,
     default: esm,
+  };
+}
+
+function requiredFiles(name: string): object {
+  const esm = `./dist/bundled/${fileNameOf(name)}.js`;
+  return {
+    // Node, bundlers and wrangler can `require` an ES module, and get the same copy as with `import`.
+    "module-sync": esm,
+    module: esm,
+    workerd: esm,
+    default: `./dist/commonjs/${fileNameOf(name)}.cjs`,
   };
 }
 
