@@ -118,6 +118,10 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   },
   "adapters/integrations/cloudflare/": { imports: ["src/sharing/rules/"] },
   "adapters/integrations/compat/": { imports: ["src/lazy-sql.ts"] },
+  "adapters/integrations/compat/postgres/": {
+    imports: ["src/client/usage.ts"],
+    packages: ["node:"],
+  },
   "adapters/integrations/copy/": { imports: ["src/async/caller-stack.ts"], packages: ["node:"] },
   "adapters/integrations/drizzle/": { packages: ["drizzle-orm"] },
   "adapters/integrations/kysely/": { packages: ["kysely"] },
