@@ -8,6 +8,7 @@ import { entries } from "../../scripts/api.ts";
 import { run } from "../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../support/cluster/mod.ts";
 import { freePort } from "../support/cluster/place.ts";
+import { COMPAT_PROGRAM } from "./compat-program.ts";
 import { installPacked, type PackedProject, PEERS } from "./packed.ts";
 
 const TOOLS = join(import.meta.dirname, "jest/node_modules");
@@ -59,6 +60,44 @@ import("holdfast").then((imported) => console.log(imported.HoldfastError === Hol
   });
 });
 
+describe('require("holdfast/compat/postgres") returns the function', () => {
+  const PROGRAM = `const postgres = require("holdfast/compat/postgres");
+const { PostgresError, camel, default: same } = postgres;
+const sql = postgres("postgres://app@localhost/app", { transform: camel });
+import("holdfast/compat/postgres").then((imported) => console.log(JSON.stringify({
+  hasMembers: typeof sql.begin === "function" && sql.PostgresError === PostgresError && "column" in camel,
+  isDefault: same === postgres,
+  isImported: imported.default === postgres,
+})));`;
+
+  async function outputOf(runtime: string, ...args: string[]): Promise<unknown> {
+    const { code, stdout, stderr } = await run(runtime, args, project.folder);
+    return code === 0 ? JSON.parse(stdout) : stderr;
+  }
+
+  test.each([
+    ["Node", "node", [], true],
+    ["Node without require(esm)", "node", ["--no-experimental-require-module"], false],
+    ["Bun", "bun", [], true],
+    ["Deno", "deno", ["run", "--allow-read", "--allow-env"], true],
+  ])("in %s", async (_, runtime, args, isImported) => {
+    write("function.cjs", PROGRAM);
+    expect(await outputOf(runtime, ...args, "function.cjs"))
+      .toEqual({ hasMembers: true, isDefault: true, isImported });
+  });
+
+  test("in a bundle", async () => {
+    await build({
+      stdin: { contents: PROGRAM, resolveDir: project.folder },
+      platform: "node",
+      bundle: true,
+      outfile: join(project.folder, "bundle.cjs"),
+    });
+    expect(await outputOf("node", "bundle.cjs"))
+      .toEqual({ hasMembers: true, isDefault: true, isImported: true });
+  });
+});
+
 describe.skipIf(missing)(`with the tools of a NestJS project ${missing ?? ""}`, () => {
   let cluster: Cluster;
   beforeAll(async () => {
@@ -75,7 +114,11 @@ describe.skipIf(missing)(`with the tools of a NestJS project ${missing ?? ""}`, 
       "names.cjs",
       `(async () => {
         for (const name of ${JSON.stringify(NAMES)}) {
-          require("node:assert").deepEqual(Object.keys(require(name)).sort(), Object.keys(await import(name)));
+          const imported = await import(name);
+          // Where require returns the default export, that has members of its own.
+          const own = typeof require(name) === "function" ? Object.keys(imported.default) : [];
+          const expected = [...new Set([...Object.keys(imported), ...own])].sort();
+          require("node:assert").deepEqual(Object.keys(require(name)).sort(), expected);
         }
         console.log(require.resolve("holdfast").split(/[\\\\/]/).at(-2));
       })();`,
@@ -108,11 +151,12 @@ export const same: Holdfast = db;
 `;
 
   test.each([
-    ["commonjs", ["typed.ts"]],
-    ["node16", ["typed.ts", "of-esm.mts"]],
+    ["commonjs", ["typed.ts", "compat.ts"]],
+    ["node16", ["typed.ts", "of-esm.mts", "compat.ts", "compat.mts"]],
   ])("TypeScript 5 with module: %s finds the types of every entry", async (module, files) => {
     write("typed.ts", TYPED);
     write("of-esm.mts", OF_ESM);
+    for (const file of ["compat.ts", "compat.mts"]) write(file, COMPAT_PROGRAM);
     const terms = ["--noEmit", "--strict", "--esModuleInterop", "--target", "es2022"];
     const tsc = [join(TOOLS, "typescript/bin/tsc"), ...terms, "--types", "node", "--skipLibCheck"];
     expect(await run("node", [...tsc, "--module", module, ...files], project.folder))

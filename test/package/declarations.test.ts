@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
 import { run } from "../../scripts/step.ts";
+import { COMPAT_PROGRAM } from "./compat-program.ts";
 import { installPacked, PEERS } from "./packed.ts";
 
 const PROGRAM = Object.keys(entries())
@@ -20,7 +21,7 @@ let output: string[];
 beforeAll(async () => {
   using project = await installPacked([...PEERS, "@types/node", "@types/pg"]);
   const programs = ["program.mts", "program.cts"];
-  for (const file of programs) writeFileSync(join(project.folder, file), PROGRAM);
+  for (const file of programs) writeFileSync(join(project.folder, file), PROGRAM + COMPAT_PROGRAM);
   const checks = ["--noEmit", "--strict", "--skipLibCheck", "false", "--listFiles"];
   const platform = ["--module", "nodenext", "--target", "esnext", "--types", "node"];
   const { stdout } = await run("tsc", [...checks, ...platform, ...programs], project.folder);
@@ -34,7 +35,7 @@ test("the package ships exactly the declaration files that its entry points reac
   expect(shipped.toSorted()).toEqual(read.toSorted());
 });
 
-test("the declarations of every entry point compile, as ESM and as CommonJS", () => {
+test("the declarations of every entry point and a program for holdfast/compat compile, as ESM and as CommonJS", () => {
   const errors = output.filter((line) => /\berror TS\d+/.test(line));
   // Drizzle's own declarations have errors, such as imports of drivers that are not installed.
   expect(errors.filter((line) => !/^[^(]*node_modules\/drizzle-orm\//.test(line))).toEqual([]);

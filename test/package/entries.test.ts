@@ -10,6 +10,8 @@ import { globalsOf } from "./globals.ts";
 
 /** What is left to be imported. Every other entry: nothing. */
 const IMPORTS: Readonly<Record<string, readonly string[]>> = {
+  "./compat/neon": ["@neondatabase/serverless"],
+  "./compat/postgres": ["node:buffer", "node:module", "node:timers"],
   "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [
     "drizzle-orm",
@@ -48,16 +50,19 @@ describe("package entry points", () => {
     const { imports, text } = await bundleOf(name);
     expect(imports).toEqual(IMPORTS[name] ?? []);
     // Globals that a runtime without Node does not have.
-    if (name !== "./postgres" && name !== "./pg") {
+    if (!["./postgres", "./compat/postgres", "./pg"].includes(name)) {
       expect(await globalsOf(text, ["Buffer", "process", "require"])).toEqual([]);
     }
   });
 
-  test("./neon loads its driver only by dynamic import", async () => {
-    const { text } = await bundleOf("./neon");
-    expect(text).toMatch(/import\("@neondatabase\/serverless"\)/);
-    expect(text).not.toMatch(/from\s*"@neondatabase\/serverless"/);
-  });
+  test.each(["./neon", "./compat/neon"])(
+    "%s loads its driver only by dynamic import",
+    async (name) => {
+      const { text } = await bundleOf(name);
+      expect(text).toMatch(/import\("@neondatabase\/serverless"\)/);
+      expect(text).not.toMatch(/from\s*"@neondatabase\/serverless"/);
+    },
+  );
 });
 
 describe("an entry point's bundle size", () => {

@@ -15,7 +15,13 @@ import { installPacked, type PackedProject, PEERS } from "./packed.ts";
 
 const NAMES = Object.keys(entries()).map((name) => name.replace(/^\./, "holdfast"));
 /** Neither TCP nor Node's modules are there, so nobody imports them. */
-const OF_NODE = ["holdfast/copy", "holdfast/pg", "holdfast/postgres", "holdfast/postgres-js"];
+const OF_NODE = [
+  "holdfast/compat/postgres",
+  "holdfast/copy",
+  "holdfast/pg",
+  "holdfast/postgres",
+  "holdfast/postgres-js",
+];
 const WITHOUT_NODE = NAMES.filter((name) => !OF_NODE.includes(name));
 
 /** Counts the names of each entry. */

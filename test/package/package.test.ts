@@ -2,6 +2,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ROOT, run } from "../../scripts/step.ts";
+import { COMPAT_PROGRAM } from "./compat-program.ts";
 import { installPacked, type PackedProject } from "./packed.ts";
 
 /** A user's program in a place without Node's types. */
@@ -94,6 +95,9 @@ describe("the packed package", () => {
   });
   test("the types of holdfast/postgres compile with Node's types, and without the package postgres", async () => {
     expect(await typesOf(POSTGRES_PROGRAM, ["node"])).toBe("");
+  });
+  test("the types of holdfast/compat compile without the drivers that it replaces", async () => {
+    expect(await typesOf(COMPAT_PROGRAM, ["node"])).toBe("");
   });
 
   test.each(["postgres", "postgres-4"])(

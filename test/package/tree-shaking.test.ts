@@ -20,6 +20,8 @@ const APPLICATIONS: readonly Imports[] = [
   NEON,
   CORE_AND_POSTGRES,
   { ".": "sql" },
+  { "./compat/postgres": "default" },
+  { "./compat/neon": "neon" },
 ];
 
 let project: PackedProject;
@@ -91,9 +93,14 @@ describe("a bundle", () => {
     },
   );
 
-  test("of holdfast/neon imports no Node module", async () => {
-    expect((await bundle(NEON)).outside.filter((name) => name.startsWith("node:"))).toEqual([]);
-  });
+  test.each([NEON, { "./compat/neon": "neon" }])(
+    "of %j imports no Node module",
+    async (imports) => {
+      expect((await bundle(imports)).outside.filter((name) => name.startsWith("node:"))).toEqual(
+        [],
+      );
+    },
+  );
 
   test("of the entries for edge runtimes builds where Node's modules cannot be resolved", async () => {
     const edge = Object.keys(entries()).filter((entry) => !/copy|pg|postgres/.test(entry));

@@ -59,7 +59,7 @@ export async function bundlePublished(entry: URL, overrides: BuildOptions = {}):
       bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const [name] = sources.find(([, file]) => file === path) ?? [];
         if (name === undefined) return undefined;
-        const file = join(folder, `${name.split("/")[1] ?? "mod"}.js`);
+        const file = join(folder, `${name.slice("holdfast/".length) || "mod"}.js`);
         return { contents: `export * from ${JSON.stringify(file)};` };
       }),
   };
