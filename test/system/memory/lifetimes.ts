@@ -10,12 +10,15 @@ import { Client, Pool } from "../../../adapters/integrations/pg/mod.ts";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { type Holdfast, lazySql, sessionPerRequest, type Store } from "../../../mod.ts";
+import { COMPAT } from "./compat-lifetimes.ts";
 
 export interface Urls {
   readonly primary: string;
   readonly replica: string;
   /** Nothing listens there. */
   readonly refusing: string;
+  /** The SQL API of a stand-in for Neon, in front of the primary. */
+  readonly neon: { readonly url: string; readonly sqlUrl: string };
 }
 
 /** What outlives all cases, as at the top of an application's module. */
@@ -237,7 +240,7 @@ const OTHERS: Record<string, Case> = {
   "listener, removed": ({ db }, watch) => Promise.resolve(db.on("*", watch(() => {}))()),
 };
 
-export const CASES: Record<string, Case> = { ...CLIENTS, ...OTHERS };
+export const CASES: Record<string, Case> = { ...CLIENTS, ...OTHERS, ...COMPAT };
 for (const [name, use] of Object.entries(USES)) {
   CASES[`${name}, ended`] = (application, watch) =>
     use(application, watch, FAST, application.shutdown.signal);

@@ -58,9 +58,11 @@ async function answer(action: string, name: string): Promise<unknown> {
   if (action === "abandon") {
     return void await ABANDONED[name]?.(application, watcher.of(`${name}, abandoned`));
   }
-  // A holdfast client finds its ended requests at a later call. Equal clients of pg share another one.
+  // A holdfast client finds its ended requests at a later call. Equal clients of pg or of a tag share another one.
   await db.query("select 1");
-  await CASES["client of pg, ended"]?.(application, (thing) => thing);
+  for (const later of ["client of pg, ended", "statement of postgres(), ended", "neon(), failed"]) {
+    await CASES[later]?.(application, (thing) => thing);
+  }
   (globalThis as { gc?: () => void }).gc?.();
   const { running, endpoints } = db.stats();
   const inFlight = endpoints.reduce((sum, one) => sum + one.inFlight, 0);

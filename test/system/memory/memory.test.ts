@@ -4,8 +4,9 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ROOT } from "../../../scripts/step.ts";
+import { type Double, startDouble } from "../../adapters/connectors/neon/double.ts";
 import { ground } from "../../adapters/integrations/pg/ground.ts";
 import { NODE as OLDEST_NODE } from "../../package/docs/programs.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
@@ -16,10 +17,16 @@ import { CONTROL } from "./watcher.ts";
 
 describe.skipIf(whyNoCluster())("what has ended is collected", () => {
   const on = ground("create table numbers (n int)");
+  let double: Double;
+  beforeAll(async () => {
+    double = await startDouble(on.cluster.primary.port);
+  });
+  afterAll(() => double?.close());
   const urls = async () => ({
     primary: on.cluster.primary.url(),
     replica: on.cluster.replicas[0]!.url(),
     refusing: `postgres://app@127.0.0.1:${await freePort()}/app`,
+    neon: double.options(),
   });
 
   test.each([
