@@ -87,10 +87,14 @@ export const FUNCTION_FILE = "commonjs/compat/postgres-function.cjs";
 export const FUNCTION_IMPORT = "#compat/postgres";
 
 function writeRequiredFunction(folder: string): void {
-  writeFileSync(
-    join(folder, FUNCTION_FILE),
-    `const all = require("${FUNCTION_IMPORT}");\nmodule.exports = Object.assign(all.default, all);\n`,
-  );
+  // Tools find the exports of CommonJS by reading its text, so each is named.
+  const text = `const all = require("${FUNCTION_IMPORT}");
+Object.defineProperty(exports, "__esModule", { value: true });
+exports.default = all.default;
+exports.PostgresError = all.PostgresError;
+module.exports = Object.assign(exports.default, exports);
+`;
+  writeFileSync(join(folder, FUNCTION_FILE), text);
 }
 
 const INPUT: InputOptions = {
