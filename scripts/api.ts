@@ -21,7 +21,7 @@ export function entries(): Record<string, string> {
 async function describe(name: string, file: string): Promise<string> {
   const ended = await run("deno", ["doc", "--quiet", file]);
   if (ended.code !== 0) throw new Error(`deno doc ${file}:\n${ended.stderr}`);
-  const text = ended.stdout.replaceAll(/^Defined in .*\n\n/gm, "").trim();
+  const text = ended.stdout.replaceAll(/^Defined in .*\n\n|: file:\/\/.*$/gm, "").trim();
   return `=== holdfast${name.slice(1)} ===\n\n${text}\n`;
 }
 

@@ -80,6 +80,8 @@ export async function clientOf(options: Options): Promise<[Holdfast, KnownAddres
       fetch: fetchWith(init),
     });
     return connect({ ...overHttp(connector), knownAddress: address }, {
+      // With one server a health check decides nothing, and it is a request that the driver does not send.
+      probe: { intervalMs: 0 },
       pool: { max: MAX_REQUESTS },
     });
   };

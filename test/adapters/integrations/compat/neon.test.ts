@@ -62,6 +62,22 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
     expect(await Promise.all(writes)).toEqual([[{ id: 0 }], [{ id: 1 }]]);
   });
 
+  test("a call runs after an outage in which all calls gave up, without periodic health checks", async () => {
+    const sql = neon(url), waiting = new AbortController();
+    await sql`select 1`;
+    await cluster.primary.stop();
+    const options = { fetchOptions: { signal: waiting.signal } };
+    const failures = Array.from(
+      { length: 30 },
+      () => failureOf(sql.query("select 1", [], options)),
+    );
+    await until(() => double.requests > 33, { what: "the server counts as down" });
+    waiting.abort();
+    await Promise.all(failures);
+    await cluster.primary.start();
+    expect(await sql`insert into notes values (3) returning id`).toEqual([{ id: 3 }]);
+  });
+
   test("a write whose response was lost is not sent again, and its error says so", async () => {
     const sql = neon(url);
     await sql`select 1`;

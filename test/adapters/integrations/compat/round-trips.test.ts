@@ -110,8 +110,8 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
       },
     );
 
-    test("takes no more round trips than postgres.js for a script", async () => {
-      expect(excess(await tripsOf(options, script))).toEqual([]);
+    test("takes no more round trips than postgres.js for a script and the query after it", async () => {
+      expect(excess(await tripsOf(options, script, oneQuery))).toEqual([]);
     });
 
     test("takes more round trips than postgres.js for a cursor with few rows", async () => {
@@ -125,11 +125,6 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
     test("takes no more round trips than postgres.js for a cursor with many rows", async () => {
       expect(excess(await tripsOf(options, cursorOver(200)))).toEqual([]);
     });
-  });
-
-  test("with max: 1, the query after a script takes one round trip more, for the connection's reset", async () => {
-    expect(await tripsOf({ max: 1 }, script, oneQuery))
-      .toEqual({ driver: [6, 1, 1], holdfast: [4, 1, 2] });
   });
 
   test("a process with one query takes no more round trips than with postgres.js", async () => {
@@ -223,6 +218,9 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
       }
 
       test.each<[string, Call, object?]>([
+        ["reads", oneQuery],
+        ["reads with an authToken", oneQuery, { authToken: "ann" }],
+        ["transactions that read", transaction],
         ["writes", (sql) => sql`update items set n = ${2}`],
         [
           "transactions that write",
@@ -235,17 +233,6 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
         ["reads with a new authToken each", oneQuery, { authToken: () => `user${++tokens}` }],
       ])("sends no more requests than the driver for %s", async (_, work, options) => {
         expect(excess(await callsOf(work, options))).toEqual([]);
-      });
-
-      test.each<[string, Call, object?]>([
-        ["reads", oneQuery],
-        ["reads with an authToken", oneQuery, { authToken: "ann" }],
-        ["transactions that read", transaction],
-      ])("sends one health check more than the driver for %s", async (_, work, options) => {
-        expect(await callsOf(work, options)).toEqual({
-          driver: [1, 1, 1, 1],
-          holdfast: [1, 2, 1, 1],
-        });
       });
     });
   });
