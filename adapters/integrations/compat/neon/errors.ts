@@ -8,6 +8,7 @@ import { isHoldfastError } from "../../../../mod.ts";
 import { type PgErrorFields, pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
+/** The fields of the server's error. */
 // oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- `toNeonError` assigns the fields
 export interface NeonDbError extends PgErrorFields {
   /** Why there is no response: the error of the network, or the reason of a signal. */

@@ -9,6 +9,7 @@ import type { ServerFields } from "../../../shared/postgres/protocol/error-field
 import { pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
+/** The fields of the server's error, and its statement. */
 // oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- the constructor assigns the fields
 export interface PostgresError extends Omit<ServerFields, "message"> {
   /** The SQLSTATE, such as `23505`. */

@@ -26,6 +26,8 @@ import type {
 } from "./types.ts";
 
 export type * from "./types.ts";
+export type { ServerFields } from "../../../shared/postgres/protocol/error-fields.ts";
+export type { ForNames, ForResults, Rename };
 export { PostgresError };
 
 /** Makes the tag of postgres.js, for the address in the options, or in `PGHOST` and the like. */
