@@ -14,7 +14,7 @@ import type { ClientGroup } from "./client-group.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ChunkReader, ClientSocket, isCopyStream, runCopyStream } from "./streams.ts";
-import { pgFields } from "../../shared/query-builders/pg-error-fields.ts";
+import { pgFields } from "../../shared/query-builders/pg-fields.ts";
 import { toMs } from "../../shared/query-builders/session.ts";
 import type { Source } from "./config/owned-client.ts";
 import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";

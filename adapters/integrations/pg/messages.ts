@@ -8,6 +8,7 @@ import type { EventEmitter } from "node:events";
 import type { Field, RawRow, Result } from "../../../src/model/result.ts";
 import type { SessionSettings } from "../../../src/model/session-settings.ts";
 import type { RowReceiver, RunningStep, Transfer } from "../../../src/model/transfer.ts";
+import { pgColumns } from "../../shared/query-builders/pg-fields.ts";
 import { isFake } from "../../shared/runtimes/fake-timers.ts";
 import { AsyncResource } from "node:async_hooks";
 import { LOST } from "./to-pg-error.ts";
@@ -75,18 +76,8 @@ export function throwLater(error: unknown): void {
   });
 }
 
-/** Creates new field objects for each result, as `pg` does, because some libraries rename fields in place. */
 export function emitColumns(emitter: EventEmitter, result: Pick<Emitted, "fields">): void {
-  const fields = result.fields.map(({ name, type, origin }) => ({
-    name,
-    tableID: origin?.table ?? 0,
-    columnID: origin?.column ?? 0,
-    dataTypeID: type,
-    dataTypeSize: origin?.size ?? -1,
-    dataTypeModifier: origin?.modifier ?? -1,
-    format: "text",
-  }));
-  emitter.emit("rowDescription", { name: "rowDescription", fields });
+  emitter.emit("rowDescription", { name: "rowDescription", fields: pgColumns(result.fields) });
 }
 
 export function emitRows(emitter: EventEmitter, rows: readonly unknown[]): void {

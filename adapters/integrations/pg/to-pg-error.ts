@@ -8,7 +8,7 @@ import { constants } from "node:os";
 import pg from "pg";
 import { type HoldfastError, isHoldfastError, type QueryError } from "../../../src/errors.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-error-fields.ts";
+import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-fields.ts";
 
 /** The exact message of `pg` for a lost connection, because libraries match on it. */
 export const LOST = "Connection terminated unexpectedly";

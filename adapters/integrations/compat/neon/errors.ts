@@ -5,7 +5,7 @@
  */
 
 import { isHoldfastError } from "../../../../mod.ts";
-import { type PgErrorFields, pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
+import { type PgErrorFields, pgFields } from "../../../shared/query-builders/pg-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
 /** The fields of the server's error. */

@@ -13,7 +13,7 @@
 
 import { leftOut } from "../statements.ts";
 
-export type { PgErrorFields } from "../../../shared/query-builders/pg-error-fields.ts";
+export type { PgErrorFields } from "../../../shared/query-builders/pg-fields.ts";
 export { type NeonConfig, neonConfig } from "./clients.ts";
 export { NeonDbError } from "./errors.ts";
 export { neon } from "./neon.ts";

@@ -16,6 +16,7 @@ import {
   rowsOf,
   valuesOf,
 } from "../../../shared/query-builders/pg-rows.ts";
+import { pgColumns } from "../../../shared/query-builders/pg-fields.ts";
 import { hexOf } from "../../../shared/web/hex.ts";
 import { rowCountOf } from "../statements.ts";
 import type { CustomTypesConfig, HTTPQueryOptions } from "./types.ts";
@@ -82,15 +83,7 @@ export function resultOf(
     ? result.rows.map((row) => valuesOf(row, columns))
     : rowsOf(result.fields, result.rows, columns);
   if (!fullResults) return rows;
-  const fields = result.fields.map(({ name, type, origin }) => ({
-    name,
-    tableID: origin?.table ?? 0,
-    columnID: origin?.column ?? 0,
-    dataTypeID: type,
-    dataTypeSize: origin?.size ?? -1,
-    dataTypeModifier: origin?.modifier ?? -1,
-    format: "text",
-  }));
+  const fields = pgColumns(result.fields);
   const [command] = (result.command ?? "").split(" ");
   const rowCount = rowCountOf(result);
   return { fields, rows, command, rowCount, rowAsArray: arrayMode, viaNeonFetch: true };

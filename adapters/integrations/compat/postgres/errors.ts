@@ -6,7 +6,7 @@
 
 import { ClosedError, isHoldfastError, UsageError } from "../../../../mod.ts";
 import type { ServerFields } from "../../../shared/postgres/protocol/error-fields.ts";
-import { pgFields } from "../../../shared/query-builders/pg-error-fields.ts";
+import { pgFields } from "../../../shared/query-builders/pg-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
 /** The fields of the server's error, and its statement. */

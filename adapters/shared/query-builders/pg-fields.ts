@@ -1,10 +1,11 @@
 /**
- * The fields of an error or a notice, as `pg` and Neon's driver name and order them.
+ * The fields of an error, a notice or a result, as `pg` and Neon's driver name and order them.
  *
  * @module
  */
 
 import type { ServerReport } from "../../../src/model/failure.ts";
+import type { Field } from "../../../src/model/result.ts";
 
 export type PartialServerReport = {
   readonly [Name in keyof ServerReport]?: ServerReport[Name] | undefined;
@@ -33,4 +34,17 @@ export function pgFields(report: PartialServerReport, code: string | undefined):
     line: report.line?.toString(),
     routine: report.routine,
   };
+}
+
+/** A result's `fields`. They are new objects each time, as in `pg`, because some libraries rename fields in place. */
+export function pgColumns(fields: readonly Field[]): object[] {
+  return fields.map(({ name, type, origin }) => ({
+    name,
+    tableID: origin?.table ?? 0,
+    columnID: origin?.column ?? 0,
+    dataTypeID: type,
+    dataTypeSize: origin?.size ?? -1,
+    dataTypeModifier: origin?.modifier ?? -1,
+    format: "text",
+  }));
 }
