@@ -87,7 +87,11 @@ test.skipIf(whyNoCluster()).each([
     const send = await deploy({ route, install: "" }, { env, hosts });
     expect(JSON.parse(await (await send({ method: "GET" })).text())).toEqual(NOTES);
 
-    const moved = exampleOf("docs/move-over.md", "holdfast/compat/neon").route;
+    // Neon's driver needs this setting at PlanetScale too, whose API is at the database's own host.
+    const setting = host.endsWith("neon.tech") ? "" : `
+      import { neonConfig } from "holdfast/compat/neon";
+      neonConfig.fetchEndpoint = (host) => "https://" + host + "/sql";`;
+    const moved = exampleOf("docs/move-over.md", "holdfast/compat/neon").route + setting;
     const sendMoved = await deploy({ route: moved, install: "" }, { env, hosts });
     expect(JSON.parse(await (await sendMoved({ method: "GET" })).text())).toEqual(NOTES);
   },

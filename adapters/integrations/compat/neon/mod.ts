@@ -5,7 +5,7 @@
  * import { neon } from "holdfast/compat/neon"; // was: "@neondatabase/serverless"
  *
  * const sql = neon("postgres://app@ep-main.eu-central-1.aws.neon.tech/shop");
- * const [user] = await sql`select name from users where id = ${1}`;
+ * export const findUser = (id: number) => sql`select name from users where id = ${id}`;
  * ```
  *
  * @module

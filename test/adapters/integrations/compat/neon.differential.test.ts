@@ -44,6 +44,10 @@ const CASES: Record<string, Case> = {
     const grow = sql`update users set age = age + 1 returning age`;
     return [await grow, await grow];
   },
+  "a statement that is awaited twice at once": async (sql) => {
+    const grow = sql`update users set age = age + 1 returning age`;
+    return (await Promise.all([grow, grow])).map(described).map(shown).toSorted();
+  },
   "the options of query()": (sql) =>
     sql.query("select 1 a, $1::int a", [2], { arrayMode: true, fullResults: false }),
   "the parsers of query()": (sql) =>
@@ -99,11 +103,14 @@ function described(value: unknown): unknown {
   return { ...rest, fields };
 }
 
-/** A Neon transaction is a list that is known in advance, and a list in a template is a value. */
-function withoutFunctions(program: Program): Program {
-  return program.filter((step) =>
-    "name" in step && !["transaction", "returned list", "list of conditions"].includes(step.name)
-  );
+/**
+ * A Neon transaction is a list that is known in advance, and a list in a template is a value. A statement that is awaited
+ * twice at once is two requests, which reach the server in any order.
+ */
+const LEFT_OUT = ["transaction", "returned list", "list of conditions", "await twice at once"];
+
+function forNeon(program: Program): Program {
+  return program.filter((step) => "name" in step && !LEFT_OUT.includes(step.name));
 }
 
 function driverOf(sql: Sql): Driver {
@@ -176,7 +183,7 @@ describe.skipIf(whyNoCluster())(
 
     test("each generated program returns the same, and leaves the same rows", async () => {
       await fc.assert(
-        fc.asyncProperty(programs.map(withoutFunctions), async (program) => {
+        fc.asyncProperty(programs.map(forNeon), async (program) => {
           expect(await run(driverOf(neon(url) as never), program)).toEqual(
             await run(driverOf(model.neon(url) as Sql), program),
           );

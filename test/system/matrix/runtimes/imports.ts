@@ -20,6 +20,7 @@ const NO_NODE = "Vercel's edge runtime has no TCP, and none of Node's modules";
 /** Entries that cannot be imported in a place, and why. */
 export const NO_IMPORT: Partial<Record<RuntimeName, Readonly<Record<string, string>>>> = {
   edge: {
+    "holdfast/compat/postgres": NO_NODE,
     "holdfast/copy": NO_NODE,
     "holdfast/pg": NO_NODE,
     "holdfast/postgres": NO_NODE,
