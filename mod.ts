@@ -195,7 +195,7 @@ export type {
 } from "./src/ports/store.ts";
 export type { BookmarkStats, EndpointStats, Stats, TotalStats } from "./src/client/stats-types.ts";
 export type { AcquireStats, PoolStats } from "./src/pool/pool-counts.ts";
-export type { AlertStats } from "./src/observability/alert-state.ts";
+export type { AlertStats } from "./src/observability/alert-queues.ts";
 export type { Deliveries } from "./src/observability/alert-delivery.ts";
 export type { BufferStats } from "./src/failover/waiting/wait-queue-stats.ts";
 export type { SharingStats } from "./src/sharing/sharing-stats.ts";

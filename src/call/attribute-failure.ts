@@ -11,13 +11,13 @@
 import { redact } from "../outcomes/redact.ts";
 import { hasUnansweredCheck, recordFailedRequest } from "../pool/reached.ts";
 import {
+  countFailure,
   type FailureContext,
   reportBrokenConnection,
   reportEndpointFailure,
   reportFailure,
 } from "../health/record-attempt.ts";
 import { detailsOfFailure } from "../outcomes/error-details.ts";
-import { tellAttempt } from "../observability/trace.ts";
 import { LocalFailure } from "./local-failure.ts";
 import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
 import { recordError } from "../health/unavailable-reason.ts";
@@ -37,7 +37,7 @@ export function attributeFailure(
 ): void {
   // An unanswered health check shows a new client that it has reached a server. Giving up an attempt must not erase that.
   const keepsLastError = failure === undefined && hasUnansweredCheck(endpoint);
-  // For the error of later calls that find no endpoint. A refused statement is an answer: it shows that the endpoint works.
+  // For the error of later calls that find no endpoint.
   if (outcome.scope === "endpoint" && !keepsLastError) {
     recordFailedRequest(endpoint, failure);
     const secrets = secretsOf(operation);
@@ -47,14 +47,8 @@ export function attributeFailure(
       message: failure ? redact(failure, secrets) : message,
       fields,
     });
-  } else if (outcome.scope === "statement") endpoint.lastError = undefined;
-  // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
-  if (outcome.kind === "readOnly" && outcome.isThere && endpoint.answeredAt === -Infinity) {
-    endpoint.answeredAt = operation.now;
   }
-  tellAttempt(operation, endpoint, outcome);
-  endpoint.failed++;
-  endpoint.lastFailure = outcome.kind;
+  countFailure(endpoint, operation, outcome);
   const isLine = outcome.kind === "disconnected" && outcome.scope === "endpoint" &&
     failure !== undefined && outcome.relayed === undefined;
   if (!isLine) return reportFailure(client, endpoint, operation, outcome);

@@ -6,6 +6,8 @@
 
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { CallClient, CallScope } from "./state.ts";
+import { wait } from "../async/wait.ts";
+import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 
 /** One of them, in Workers: its request may be cut off, and then it must not be counted any more. */
 export interface RunningCall extends WatchedWork {
@@ -35,4 +37,12 @@ export function endCall(client: CallClient, presence: RunningCall | undefined): 
   if (presence) client.requestWatchdog?.remove(presence);
   client.running--;
   if (client.running === 0) client.onIdle?.();
+}
+
+/** Waits until no call is under way. It polls where requests cannot share a promise. */
+export async function whenIdle(client: CallClient): Promise<void> {
+  if (!client.requestWatchdog) {
+    return new Promise((resolve) => client.onIdle = resolve);
+  }
+  while (client.running > 0 && !client.over) await wait(client, undefined, POLL_MS);
 }

@@ -62,7 +62,7 @@ function noteLending(
   staysOpen: boolean | undefined,
 ): void {
   const { client } = scope;
-  if (lending === "lent" && namesLock(plan.text)) scope.poolOf(endpoint).sharesLocks = true;
+  if (lending === "lent" && namesLock(plan.text)) scope.poolOf(endpoint).noteSharedLock();
   if (lending === "kept" || staysOpen || client.hasWarnedOfPooler) return;
   client.hasWarnedOfPooler = true;
   warn(

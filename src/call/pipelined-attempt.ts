@@ -52,9 +52,9 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   protected override acquire(): void {
     if (!this.#isQuick()) return super.acquire();
-    this.pool.bulkhead.quickAt = this.operation.now;
-    if (this.pool.pipelines.addArrival(this)) this.timer.set(this.operation.now);
-    else super.acquire();
+    if (this.pool.pipelines.addArrival(this, this.operation.now)) {
+      this.timer.set(this.operation.now);
+    } else super.acquire();
   }
 
   /** Begins a pipeline, if the connection takes the statement that way. */

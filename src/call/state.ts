@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { HealthEndpoint, HealthScope } from "../health/state.ts";
+import type { HealthEndpoint, HealthHooks, HealthScope } from "../health/state.ts";
 import type { CallerContext } from "../async/caller-context.ts";
 import type { Pool } from "../pool/pool.ts";
 import type { RoutingClient, RoutingSettings } from "../routing/state.ts";
@@ -38,6 +38,7 @@ import type { Break } from "./retry/crashes.ts";
 import type { RunRequest } from "../pool/send.ts";
 import type { AbortListeners } from "../async/abort-listeners.ts";
 import type { WaitEnd } from "../async/wait.ts";
+import type { OptionError } from "../errors.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings, ColumnSettings {
@@ -55,7 +56,10 @@ export interface CallClient extends RoutingClient {
   readonly settings: CallSettings;
   readonly hooks: CallHooks;
   readonly budget: Budget;
-  /** Is called when `running` becomes 0. */
+  /** With `deferUrlCheck`: why the client has been closed from the start. */
+  readonly deferredError: (() => OptionError) | undefined;
+  running: number;
+  /** Ends the wait of `whenIdle` (`in-flight.ts`). */
   onIdle: (() => void) | undefined;
   /** Whether it has warned of session state behind a pooler (`native-leak.ts`). */
   hasWarnedOfPooler: boolean;
@@ -331,11 +335,11 @@ export interface Operation {
 }
 
 /**
- * Hooks by which other capabilities take part in a call: failover, sessions, hedged reads. `client/` sets them.
+ * Hooks by which other capabilities take part in a call: failover, sessions, hedged reads.
  *
  * If a hook returns missing facts or a promise, the call waits, and may fail by that. With `undefined` the call goes on at once.
  */
-export interface CallHooks {
+export interface CallHooks extends HealthHooks {
   /** Throws if a text cannot run with a session's settings. */
   refuseSettings?(client: CallClient, plan: Plan): void;
   /** A call begins. */

@@ -16,17 +16,17 @@ import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { watchFaults } from "./fault-warnings.ts";
 import { warnOfOptions } from "./option-warnings.ts";
+import { addHooks } from "./hooks.ts";
 
 /** Starts the tasks. Does nothing the second time. */
 export function startBackgroundTasks(client: ClientState): void {
-  if (client.hasBackgroundTasks || client.closed) return;
-  client.hasBackgroundTasks = true;
+  if (client.usage || client.closed) return;
   client.usage = beginUsage(client);
-  if (client.settings.warnings !== false) watchFaults(client);
+  if (client.settings.warnings !== false) addHooks(client, watchFaults(client));
   warnOfOptions(client);
   watchRecovery(client);
   watchPrimary(client);
-  for (const capability of client.capabilities) capability.start?.(client);
+  for (const capability of client.capabilities) addHooks(client, capability.start?.(client));
   for (const endpoint of client.endpoints.values()) {
     watchFullServer(client, endpoint);
     warm(client, endpoint);
@@ -39,7 +39,7 @@ export function startBackgroundTasks(client: ClientState): void {
 export function startForEndpoint(client: ClientState, endpoint: EndpointState): void {
   for (const capability of client.capabilities) capability.startForEndpoint?.(client, endpoint);
   warnOfOptions(client);
-  if (!client.hasBackgroundTasks) return;
+  if (!client.usage) return;
   watchFullServer(client, endpoint);
   warm(client, endpoint);
   planProbes(client);
@@ -53,7 +53,7 @@ function warm(client: ClientState, endpoint: EndpointState): void {
   const open = (): void => {
     // The first health check leaves a connection, and opens the rest of the minimum.
     const isChecked = reportsAtLogin(client, endpoint) &&
-      client.sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
+      client.hooks.sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
     if (!isChecked && !client.closed && endpoint.circuit.phase === "closed") endpoint.pool.warm();
   };
   if (delayMs === 0) open();

@@ -9,15 +9,16 @@ import { wait } from "../async/wait.ts";
 import { query } from "../call/query.ts";
 import { isWaking } from "../pool/reached.ts";
 import { awaitContest } from "../failover/waiting/find-primary.ts";
-import { runDueProbes } from "../health/probes/monitor.ts";
+import { noteOperatorCheck, runDueProbes } from "../health/probes/monitor.ts";
 import { blockingError } from "../health/unavailable-reason.ts";
 import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
-import { measureLag, reportLagNews } from "../sharing/shared-lag.ts";
+import { reportLagNews } from "../sharing/shared-lag.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import { confirmReturn, isReturnUnconfirmed } from "./confirm-return.ts";
 import { inCallerScope } from "./open-scope.ts";
-import { requestCheck, requestVitals } from "../health/probes/requests.ts";
+import { requestCheck, requestLag, requestVitals } from "../health/probes/requests.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** Readiness rests on a result of at most this age: the shortest period of a Kubernetes probe. */
 const READY_MS = 1_000;
@@ -81,7 +82,7 @@ async function readStore(
 ): Promise<void> {
   const { client } = scope;
   const isFirst = client.sharedState?.counts.syncs === 0;
-  const reading = client.refreshSharedState?.(
+  const reading = client.hooks.refreshSharedState?.(
     scope,
     question === "statistics",
   );
@@ -100,21 +101,20 @@ async function check(
 ): Promise<void> {
   const { client } = scope;
   const isRecent = (one: EndpointState): boolean =>
-    ageMs(client, one) < RECENT_MS || (question !== "readiness" && one.downSince !== undefined);
+    ageMs(client, one) < RECENT_MS ||
+    (question !== "readiness" && one.shared.downSince !== undefined);
   const isKnown = [...client.endpoints.values()].some((one) => mayBePrimary(one) && isRecent(one));
   // Until its check ends, such an endpoint would be shown as healthy.
   const unknown = due.filter((one) =>
-    question !== "readiness" && !isRecent(one) && !one.suspicion &&
+    question !== "readiness" && !isRecent(one) && !one.shared.suspicion &&
     one.circuit.phase === "closed"
   );
   let resolve: (contest: unknown) => void;
   const found = new Promise((settle) => resolve = settle);
   const probing = Promise.all(due.map(async (one) => {
-    // The monitor joins this check, and moves the circuit by it.
-    one.probes.requestedAt = client.runtime.clock.now();
-    one.isCheckRequested = true;
+    noteOperatorCheck(client, one);
     const needsLag = question !== "readiness" && lacksRecentLag(client, one);
-    await (needsLag ? measureLag(scope, one) : requestVitals(scope, one));
+    await (needsLag ? requestLag(scope, one) : requestVitals(scope, one));
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.
       await query(scope, { text: "select 1", params: [], onPrimary: true }).then(
@@ -135,14 +135,14 @@ async function check(
 /** Without a coordinator, an operator's question may be all that shows a replica's stop, or its end. */
 function lacksRecentLag(
   { sharedState, runtime }: ClientState,
-  { member, shared }: EndpointState,
+  { member, lagAt }: EndpointState,
 ): boolean {
   if (!sharedState?.cached || member.role === "primary") return false;
-  return hasStopped(member.load) || runtime.clock.now() - shared.lagAt >= STOPPED_AFTER_MS;
+  return hasStopped(member.load) || runtime.clock.now() - lagAt >= STOPPED_AFTER_MS;
 }
 
-function ageMs({ runtime }: ClientState, { answeredAt, roleCheck }: EndpointState): number {
-  return runtime.clock.now() - Math.max(answeredAt, roleCheck.checkedAt);
+function ageMs({ runtime }: ClientState, endpoint: EndpointState): number {
+  return runtime.clock.now() - Math.max(answeredCallAt(endpoint), endpoint.roleCheck.checkedAt);
 }
 
 function maxAgeMs(client: ClientState, endpoint: EndpointState, question: HealthQuestion): number {
@@ -156,7 +156,7 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   if (isForReadiness && isSought) return READY_MS;
   // A new client checks once for itself: the store knows nothing of refused logins, or of the last seconds.
   const isLeftToOthers = ageMs(client, endpoint) < Infinity &&
-    client.sharedMonitoring?.isMonitoredElsewhere(endpoint);
+    client.hooks.sharedMonitoring?.isMonitoredElsewhere(endpoint);
   if (member.draining || isLeftToOthers) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.
   return 1.2 * (client.settings.probe.intervalMs || Infinity);

@@ -13,15 +13,28 @@ import type { CallHooks } from "../call/state.ts";
 import type { Stats } from "./stats-types.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import type { FailoverEndpoint } from "../failover/state.ts";
+import type { ListeningUse } from "../listening/state.ts";
+import type { OptionError } from "../errors.ts";
+import type { SharingHooks } from "../sharing/state.ts";
+import type { AlertingState } from "./alerts/state.ts";
 
 /** The state of one endpoint. */
 export type EndpointState = FailoverEndpoint;
+
+/** All hooks of a client (`hooks.ts`). */
+export type Hooks = SharingHooks;
 
 export interface ClientState extends ExactlyOnceClient {
   readonly settings: Settings;
   readonly endpoints: Map<string, EndpointState>;
   readonly scope: IoScope;
   readonly capabilities: readonly Capability[];
+  readonly hooks: Hooks;
+  readonly alerting: AlertingState;
+  closed: boolean;
+  over: boolean;
+  deferredError: (() => OptionError) | undefined;
+  /** Set with the first call, which starts the background tasks. */
   usage: Usage | undefined;
   suspension: Suspension | undefined;
   /** Idle connections do not keep the process alive, whatever `pool.allowExitOnIdle` says. */
@@ -49,7 +62,7 @@ export interface ScopeSource {
 }
 
 /** When the client was last used, apart from its calls, and the other clients of the process. */
-export interface Usage extends ClientUse {
+export interface Usage extends ClientUse, ListeningUse {
   /** When the statistics or the state were last read; `-Infinity`: never. */
   watchedAt: number;
   /** Since when it has counted as replaced. A use after that shows that it was not. */
@@ -62,14 +75,12 @@ export interface Usage extends ClientUse {
 export interface Suspension {
   /** Called before the connections are closed, so that the holder of an idle connection can release it. */
   readonly onPause: Set<() => void>;
-  /** How long the client has to be without a call. */
-  idleMs: number;
   /** Whether the pools keep no connection. */
   readonly isPaused: boolean;
   /** Whether no probe may begin. A call that outlasts its request's promise still needs them. */
   readonly stopsProbes: boolean;
-  /** From now on every call in a request of Vercel uses that request's `waitUntil`. */
-  attach(): void;
+  /** From now on every call in a request of Vercel uses that request's `waitUntil`. `idleMs`: how long the client has to be without a call before its connections are closed. */
+  attach(idleMs?: number | null): void;
   /** A call begins. `waitUntil`: that of its session. */
   noteCall(waitUntil?: WaitUntil): void;
   /** Counts background work, which may use a connection. */
@@ -87,8 +98,8 @@ export interface Capability {
   state?(client: ClientState): Partial<ClientState>;
   /** Its part in each call. */
   callHooks?(client: ClientState): Partial<CallHooks>;
-  /** Starts its background tasks, with the first call. */
-  start?(client: ClientState): void;
+  /** Starts its background tasks, with the first call, and returns their hooks. */
+  start?(client: ClientState): Partial<Hooks>;
   /** An endpoint was added after the client was created. */
   startForEndpoint?(client: ClientState, endpoint: EndpointState): void;
   /** Does what is due, where a scheduler calls `tick()`: before the endpoints are probed, and after it. */

@@ -19,9 +19,7 @@ import { NO_HISTORY } from "../time/position-history.ts";
 import { createWindow } from "../time/window.ts";
 import { EventBus } from "../observability/event-bus.ts";
 import { createFailoverMemory } from "../failover/failover-state.ts";
-import { createServiceTimes } from "../health/adaptive-concurrency.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
-import { createAlertingState } from "../observability/alert-state.ts";
+import { createServiceTimes, raiseMax } from "../health/adaptive-concurrency.ts";
 import { updatePanic } from "../health/panic-threshold.ts";
 import { createReplicationPositions } from "../topology/replication-positions.ts";
 import { createPlans } from "../statement/statement-cache.ts";
@@ -36,12 +34,17 @@ import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { cancelAll, wait } from "../async/wait.ts";
 import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { updateTopology } from "../topology/update-topology.ts";
-import { combineHooks } from "./call-hooks.ts";
+import { combineHooks } from "./hooks.ts";
 import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
 import { MIN_INTERVAL_MS, noProbes } from "../health/rules/probe-schedule.ts";
 import { handleHandshake, isAlive } from "../health/probes/requests.ts";
+import { countEjections } from "../health/outlier-detection.ts";
+import { forgetSearch } from "../failover/waiting/find-primary.ts";
+import { whenIdle } from "../call/in-flight.ts";
+import type { OptionError } from "../errors.ts";
+import { createAlertingState } from "./alerts/state.ts";
 
 /** How long `close()` waits for health checks under way: a login and a few round trips (our choice). */
 const PROBE_CLOSE_MS = 100;
@@ -85,7 +88,6 @@ export function createClientState(
       reviewAt: now + MIN_INTERVAL_MS,
       notBefore: -Infinity,
     },
-    hasBackgroundTasks: false,
     closed: false,
     deferredCalls: 0,
     over: false,
@@ -100,15 +102,10 @@ export function createClientState(
     unrefsIdle: false,
     raisedPoolMax: undefined,
     warnedOptions: new Set(),
-    isMonitoring: false,
     runningFailover: undefined,
-    sharedMonitoring: undefined,
     deferredError: undefined,
     currentSession: undefined,
-    checkFaults: undefined,
-    afterSnapshot: undefined,
     firstRound: undefined,
-    afterTopologyChange: undefined,
   };
   // A capability alone reads the state that it adds.
   const client = bare as ClientState;
@@ -192,13 +189,13 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     window: createWindow(client.settings.circuit.windowMs),
     latencySketch: createSketch(clock.now()),
     answered: 0,
-    answeredAt: -Infinity,
     measuresConnectAt: -Infinity,
     failed: 0,
     lastError: undefined,
     sharedProbe: { since: undefined, ended: 0, result: undefined },
     health: freshHealth,
     healthSince: clock.now(),
+    isIsolatedHere: false,
     ladder: noLadder,
     vitals: {},
     warnings: [],
@@ -222,12 +219,10 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     lastFailure: undefined,
     unavailableReason: undefined,
     hasReportedRestart: false,
-    outage: undefined,
-    isCheckRequested: false,
-    downSince: undefined,
-    suspicion: undefined,
     measuredAt: undefined,
     lagReading: undefined,
+    lagAt: -Infinity,
+    isOwnLag: false,
     isLagWanted: false,
     applyDelayMs: undefined,
     replication: undefined,
@@ -264,12 +259,14 @@ export function raiseDefaultPoolMax(client: ClientState, max: number): void {
   if (!settings.isMaxDefault || max <= (client.raisedPoolMax ?? settings.max)) return;
   client.raisedPoolMax = max;
   for (const endpoint of client.endpoints.values()) {
-    if (!endpoint.pool.limits.isMaxDefault) continue;
-    endpoint.pool.setMax(max);
-    const { serviceTimes } = endpoint;
-    serviceTimes.limits = { ...serviceTimes.limits, max };
-    endpoint.limit = fullLimit(serviceTimes.limits);
+    if (endpoint.pool.limits.isMaxDefault) raiseMax(endpoint, max);
   }
+}
+
+/** From now on the idle connections of all endpoints, also later ones, do not keep the process alive. */
+export function unrefIdle(client: ClientState): void {
+  client.unrefsIdle = true;
+  for (const { pool } of client.endpoints.values()) pool.unrefIdle();
 }
 
 /**
@@ -281,17 +278,23 @@ export async function removeEndpoint(client: ClientState, endpoint: EndpointStat
     updateTopology(client, { type: "draining", id: endpoint.id });
     applyWithheldReports(client);
     // The last search for the primary may have found this endpoint.
-    client.searchedAt = -Infinity;
+    forgetSearch(client);
     client.bus.emit({ type: "endpoint", endpoint: endpoint.id, change: "draining" });
   }
   await closeEndpoint(client, endpoint, client.settings.closeTimeoutMs);
   // An earlier call of this function has done the rest.
   if (client.endpoints.get(endpoint.id) !== endpoint) return;
   client.endpoints.delete(endpoint.id);
-  if (endpoint.ejectedUntil > 0) client.ejections--;
+  countEjections(client);
   updateTopology(client, { type: "removed", id: endpoint.id });
   client.bus.emit({ type: "endpoint", endpoint: endpoint.id, change: "removed" });
   updatePanic(client);
+}
+
+/** Closes a client that has made no call, and has nothing open. Its calls fail with that error. */
+export function closeUnused(client: ClientState, toError: () => OptionError): void {
+  client.closed = true;
+  client.deferredError = toError;
 }
 
 /**
@@ -330,14 +333,6 @@ export async function closeClient(
   await Promise.all(closed);
   client.deadlineTimers.stop();
   client.currentSession?.close();
-}
-
-/** Waits until no call is under way. It polls where requests cannot share a promise. */
-async function whenIdle(client: ClientState): Promise<void> {
-  if (!client.requestWatchdog) {
-    return new Promise((resolve) => client.onIdle = resolve);
-  }
-  while (client.running > 0 && !client.over) await wait(client, undefined, POLL_MS);
 }
 
 /** Drains the pool. What has not finished within `limitMs` is cancelled. */

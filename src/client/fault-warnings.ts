@@ -17,8 +17,8 @@ import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
 import { whyOtherDatabase } from "../topology/rules/other-database.ts";
-import { answeredAt } from "../topology/split-brain.ts";
-import type { ClientState, EndpointState } from "./client-state.ts";
+import { answeredAt } from "../topology/last-answer.ts";
+import type { ClientState, EndpointState, Hooks } from "./client-state.ts";
 import { hasOnlyFailed } from "../health/server-status.ts";
 
 const DOWN = "is down";
@@ -33,7 +33,7 @@ type Fault =
   | `is ${ObservedRole}, and gets no calls`;
 
 /** Starts to watch the client's events. */
-export function watchFaults(client: ClientState): void {
+export function watchFaults(client: ClientState): Partial<Hooks> {
   const warned = new WeakMap<EndpointState, Fault | undefined>();
   const { sharedState } = client;
   const check = (answeredBy?: string): void => {
@@ -43,7 +43,6 @@ export function watchFaults(client: ClientState): void {
       warnIfChanged(client, endpoint, warned, answeredBy);
     }
   };
-  client.checkFaults = check;
   client.bus.on("*", (event) => {
     if (sharedState?.isApplying) return;
     if (event.type === "history") warn(client, event.because);
@@ -52,6 +51,7 @@ export function watchFaults(client: ClientState): void {
     }
     check(event.type === "probe" && event.ok ? event.endpoint : undefined);
   });
+  return { checkFaults: check };
 }
 
 /** `warned`: the last known fault of each endpoint. */
@@ -61,7 +61,7 @@ function warnIfChanged(
   warned: WeakMap<EndpointState, Fault | undefined>,
   answeredBy: string | undefined,
 ): void {
-  const { id, downSince } = endpoint;
+  const { id, shared: { downSince } } = endpoint;
   const [fault, because] = faultOf(client, endpoint) ?? [];
   const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
   const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
@@ -100,7 +100,7 @@ function faultOf(
 
 function isKnownToStore(
   { sharedState }: ClientState,
-  { id, suspicion }: EndpointState,
+  { id, shared: { suspicion } }: EndpointState,
   fault: Fault | undefined,
   hasAnswered: boolean,
 ): boolean {

@@ -92,7 +92,7 @@ export class RequestScope implements IoScope {
   }
 
   keep(work: Promise<unknown>): void {
-    const afterwards = (): Promise<void> | undefined => this.client.afterRequest?.(this);
+    const afterwards = (): Promise<void> | undefined => this.client.hooks.afterRequest?.(this);
     keepAlive(this.waitUntil, work.then(afterwards, afterwards));
   }
 

@@ -8,7 +8,7 @@ import { quantiles } from "../observability/rules/latency.ts";
 import { isAvailable, sum as sumOf } from "../observability/rules/alert-metrics.ts";
 import { balance } from "../call/rules/retry-budget.ts";
 import { bufferStats } from "../failover/waiting/wait-queue-stats.ts";
-import { alertStats } from "../observability/alert-state.ts";
+import { alertStats } from "../observability/alert-queues.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";

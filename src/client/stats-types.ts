@@ -12,7 +12,7 @@ import type { OutcomeKind } from "../model/outcome.ts";
 import type { BufferStats } from "../failover/waiting/wait-queue-stats.ts";
 import type { PoolStats } from "../pool/pool-counts.ts";
 import type { SharingStats } from "../sharing/sharing-stats.ts";
-import type { AlertStats } from "../observability/alert-state.ts";
+import type { AlertStats } from "../observability/alert-queues.ts";
 
 /** The statistics of one endpoint. */
 export interface EndpointStats {

@@ -14,6 +14,7 @@ import type { WaitUntil } from "../pool/state.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { ClientState, Suspension } from "./client-state.ts";
 import { isReliedOn } from "./idle-duties.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** The longest idle time: the platform bills an instance that waits. Vercel's guide to pooling advises this timeout. */
 const MAX_IDLE_MS = 5_000;
@@ -45,7 +46,7 @@ export function suspensionOf(client: ClientState): Suspension | undefined {
 
 class IdleSuspension implements Suspension {
   readonly onPause: Set<() => void> = new Set();
-  idleMs: number;
+  #idleMs: number;
   readonly #client: ClientState;
   /** The background work under way. */
   #kept = 0;
@@ -57,7 +58,7 @@ class IdleSuspension implements Suspension {
 
   constructor(client: ClientState) {
     this.#client = client;
-    this.idleMs = Math.min(client.settings.pool.idleTimeoutMs || Infinity, MAX_IDLE_MS);
+    this.#idleMs = Math.min(client.settings.pool.idleTimeoutMs || Infinity, MAX_IDLE_MS);
     client.cancels.add(() => {
       if (this.#holder) this.#checkIn(0);
     });
@@ -71,7 +72,8 @@ class IdleSuspension implements Suspension {
     return this.isPaused && !this.#isBusy;
   }
 
-  attach(): void {
+  attach(idleMs?: number | null): void {
+    if (idleMs) this.#idleMs = idleMs;
     this.#isAttached = true;
   }
 
@@ -142,10 +144,10 @@ class IdleSuspension implements Suspension {
 
   get #pauseAt(): number {
     let usedAt = this.#usedAt;
-    for (const { answeredAt } of this.#client.endpoints.values()) {
-      usedAt = Math.max(usedAt, answeredAt);
+    for (const endpoint of this.#client.endpoints.values()) {
+      usedAt = Math.max(usedAt, answeredCallAt(endpoint));
     }
-    return Math.min(usedAt + this.idleMs, (this.#holder?.deadlineAt ?? 0) - PAUSE_MARGIN_MS);
+    return Math.min(usedAt + this.#idleMs, (this.#holder?.deadlineAt ?? 0) - PAUSE_MARGIN_MS);
   }
 
   #checkIn(delayMs: number): void {

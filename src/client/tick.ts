@@ -7,14 +7,14 @@
 
 import { startBackgroundTasks } from "./background-tasks.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
-import { planProbes, runDueProbes, startMonitor } from "../health/probes/monitor.ts";
+import {
+  noteTick,
+  planProbes,
+  runDueProbes,
+  startMonitor,
+  TICK_VALID_MS,
+} from "../health/probes/monitor.ts";
 import type { IoScope } from "./client-state.ts";
-
-/**
- * After this time without a tick, calls serve as trials of an endpoint that is down: two runs of a
- * cron that fires each minute.
- */
-const AWAITED_MS = 120_000;
 
 /** The result of `db.tick()`. */
 export interface TickResult {
@@ -29,7 +29,7 @@ export interface TickResult {
 export async function tick(scope: IoScope): Promise<TickResult> {
   const { client } = scope;
   const { clock } = client.runtime;
-  client.tickedUntil = clock.now() + AWAITED_MS;
+  noteTick(client);
   startBackgroundTasks(client);
   startMonitor(client);
   for (const capability of client.capabilities) await capability.beforeProbes?.(scope);
@@ -40,5 +40,5 @@ export async function tick(scope: IoScope): Promise<TickResult> {
     planProbes(client),
     ...client.capabilities.map((one) => one.dueAt?.(client) ?? Infinity),
   );
-  return { nextInMs: Math.max(1, Math.min(dueAt - clock.now(), AWAITED_MS)) };
+  return { nextInMs: Math.max(1, Math.min(dueAt - clock.now(), TICK_VALID_MS)) };
 }

@@ -49,7 +49,7 @@ export async function changePrimary(
     // A new client knows neither the recorded primary nor the barred servers.
     if (client.sharedState && !isFresh(client.sharedState, client.runtime.clock.now())) {
       startBackgroundTasks(client);
-      await client.refreshSharedState?.(scope, true);
+      await client.hooks.refreshSharedState?.(scope, true);
     }
     const primary = primaryOf(client.topology)?.endpoint.id;
     // A repeated command from a new client names the declared primary, and goes on working.

@@ -11,7 +11,7 @@ import { wait } from "../async/wait.ts";
 import type { SessionTerms } from "../options/call.ts";
 import { readReserve, type ReserveOptions } from "../options/reserve.ts";
 import { MAX_MS } from "../options/row.ts";
-import { AFTER_BOOKMARK, type SessionReads } from "./session-reads.ts";
+import type { SessionReads } from "./session-reads.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
 import type { ClientState, IoScope } from "../client/client-state.ts";
 
@@ -29,7 +29,7 @@ export function reserveTerms(
     preference,
     bookmark,
     onPrimary: mayWrite ||
-      (preference?.mode === "primary" && preference !== AFTER_BOOKMARK),
+      (preference?.mode === "primary" && preference.source !== "bookmark"),
     timeoutMs: given.timeoutMs ?? defaults.timeoutMs ?? client.settings.execution.timeout.queryMs,
     idleTimeoutMs: given.idleTimeoutMs,
     maxDurationMs: given.maxDurationMs ?? Infinity,

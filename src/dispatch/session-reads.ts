@@ -24,7 +24,7 @@ export interface ReadTerms {
 }
 
 /** The preference `primary` of a session that has not asked for it itself, but was given a bookmark. */
-export const AFTER_BOOKMARK: ReadPreference = { ...FROM_PRIMARY };
+const AFTER_BOOKMARK: ReadPreference = { ...FROM_PRIMARY, source: "bookmark" };
 
 /** The reads of one session. */
 export class SessionReads {

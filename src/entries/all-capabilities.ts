@@ -8,7 +8,7 @@
 import { inBackground } from "../async/background.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import { allDelivered, createAlertingState, isDelivering } from "../observability/alert-state.ts";
+import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
@@ -20,8 +20,8 @@ import { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts
 import { withServerNames } from "../sharing/server-identity.ts";
 import { createSharedState } from "../sharing/shared-state.ts";
 import { sharingStats } from "../sharing/sharing-stats.ts";
-import type { SharingScope } from "../sharing/state.ts";
-import { startSharing, syncIfDue, syncWithCall } from "../sharing/sync-schedule.ts";
+import type { SharingOperation, SharingScope } from "../sharing/state.ts";
+import { startSharing, syncHooks, syncIfDue, syncWithCall } from "../sharing/sync-schedule.ts";
 import { sync } from "../sharing/sync.ts";
 import { watchRecoveries } from "../failover/automatic-promotion.ts";
 import { watchFailover } from "../failover/detect-primary-failure.ts";
@@ -44,8 +44,8 @@ import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
 import { writeOnce } from "../exactly-once/idempotent-write.ts";
 import { tokenTexts } from "../exactly-once/rules/table.ts";
 import type { ListeningScope } from "../listening/state.ts";
-import { withFiringAlerts } from "../client/firing-alerts.ts";
-import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
+import { withFiringAlerts } from "../client/alerts/firing.ts";
+import { checkAlertsIfDue, startAlerting } from "../client/alerts/alerting.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readRequired, readSettings } from "../options/session-settings.ts";
@@ -71,6 +71,7 @@ import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { Tokens } from "../dispatch/tokens.ts";
 import { ReservedConnection } from "../reserved.ts";
 import { runWithCookies } from "../dispatch/cookie-session.ts";
+import { createAlertingState } from "../client/alerts/state.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
@@ -140,7 +141,7 @@ export const alerts: Alerts = {
   afterProbes: ({ client }) => checkAlertsIfDue(client),
   dueAt: ({ alerting, runtime, settings }) =>
     settings.alerts.rules.length > 0 && !runtime.background ? alerting.dueAt : Infinity,
-  closing: ({ alerting }) => alerting.nextLook?.cancel(),
+  closing: ({ alerting }) => alerting.timer?.cancel(),
   unfinished: (client) => isDelivering(client.alerting) ? allDelivered(client) : undefined,
   cut: ({ requestWatchdog, alerting }) => {
     // The deliveries of another request are not cancelled.
@@ -155,13 +156,13 @@ export const failover: Failover = {
   failbackEndpoints,
   start(client) {
     watchRecoveries(client);
-    if (!client.runtime.persistentIO) return;
+    if (!client.runtime.persistentIO) return {};
     const { recovery } = client.settings;
-    if (recovery.failover === "automatic") {
-      watchFailover(client);
-      startReconciling(client);
-    }
+    const isAutomatic = recovery.failover === "automatic";
+    const hooks = isAutomatic ? watchFailover(client) : {};
+    if (isAutomatic) startReconciling(client);
     if (recovery.failback === "automatic") watchFailback(client);
+    return hooks;
   },
 };
 
@@ -181,15 +182,15 @@ export const sharing: Sharing = {
     sharedState === undefined ? {} : {
       begin: missingSharedState,
       checkRecord: missingRecord,
-      ended(scope: SharingScope, { now, endpoint }) {
+      ended(scope: SharingScope, { now, endpoint }: SharingOperation) {
         syncWithCall(scope, now, endpoint);
         outlastReport(scope, sharedState);
       },
     },
   start(client) {
-    if (client.sharedState === undefined) return;
-    client.awaitSharedState = awaitSharedState;
+    if (client.sharedState === undefined) return {};
     startSharing(client, client.sharedState);
+    return { awaitSharedState, ...syncHooks(client, client.sharedState) };
   },
   startForEndpoint: applyToNewEndpoint,
   beforeProbes: syncIfDue,

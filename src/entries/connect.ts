@@ -17,6 +17,7 @@ import { ALL } from "./all-capabilities.ts";
 import { connectError, type OptionNames, ownOptionsOf, targetPath } from "./connect-problems.ts";
 import { readValues, type Values } from "./connect-values.ts";
 import { createHoldfast } from "./create-holdfast.ts";
+import { closeUnused } from "../client/endpoints.ts";
 
 export { withValues } from "./connect-values.ts";
 
@@ -78,9 +79,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
   // The client starts closed. If another option is invalid, this throws again.
   const unused = unusedConnector(driver);
   const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
-  const { client } = db["~sessionOfTools"]["~parts"];
-  client.closed = true;
-  client.deferredError = toError;
+  closeUnused(db["~sessionOfTools"]["~parts"].client, toError);
   return db;
 }
 

@@ -8,7 +8,7 @@
 import type { NativeStatement } from "../call/state.ts";
 import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { ClientState, EndpointState, ScopeSource } from "../client/client-state.ts";
-import { raiseDefaultPoolMax } from "../client/endpoints.ts";
+import { raiseDefaultPoolMax, unrefIdle } from "../client/endpoints.ts";
 import type { RequestScope } from "../client/request-scope.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Answer, RawRow, Result } from "../model/result.ts";
@@ -297,8 +297,7 @@ export class NativeSession {
 
   /** The clients keep the process alive themselves: idle connections no longer do. */
   unrefIdle(): void {
-    this.client.unrefsIdle = true;
-    for (const { pool } of this.#endpoints) pool.unrefIdle();
+    unrefIdle(this.client);
   }
 
   /**

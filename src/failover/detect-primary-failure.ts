@@ -30,11 +30,12 @@ import { timelineOf } from "./primary-timeline.ts";
 import { searchPrimary } from "./waiting/find-primary.ts";
 import { mayInvestigate, whyNotReplaced } from "./failover-preconditions.ts";
 import type { FailoverClient } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
+import type { HealthEndpoint, HealthHooks } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
 import { isUnanswered } from "../health/rules/health-state.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;
@@ -44,7 +45,7 @@ const SLOW_POLL_MS = 100;
 const PAUSES = { firstMs: 500, maxMs: 8_000 };
 
 /** Starts an investigation when a probe, a call or an idle connection fails at the primary. */
-export function watchFailover(client: FailoverClient): void {
+export function watchFailover(client: FailoverClient): HealthHooks {
   const heed = (id: string): void => {
     const endpoint = client.endpoints.get(id);
     if (endpoint) investigate(client, endpoint);
@@ -59,7 +60,7 @@ export function watchFailover(client: FailoverClient): void {
   client.bus.on("connection", ({ endpoint, because }) => {
     if (because === "lost while idle") heed(endpoint);
   });
-  client.failoverMemory.slowPrimaryWatch = { begin: (endpoint) => investigate(client, endpoint) };
+  return { onSlowPrimary: (endpoint) => investigate(client, endpoint) };
 }
 
 /** Investigates the endpoint if it is the primary and no investigation is under way. Never rejects. */
@@ -166,7 +167,7 @@ function primaryResponse(sessions: ServerSessions, askedAt: number): Observation
   const session = sessions.of(sessions.from.id);
   if (!session || session.view) return "lives";
   const { failure } = session;
-  const answersOthers = sessions.from.answeredAt > askedAt;
+  const answersOthers = answeredCallAt(sessions.from) > askedAt;
   const silent = answersOthers ? "lives" : "silent";
   if (!failure) return silent;
   if (failure.origin !== "network") return "lives";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { drawReporter, isLeasing } from "../sharing/shared-state.ts";
+import { isLeasing, reporterOf } from "../sharing/shared-state.ts";
 import { boundOf, succeeds, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 
@@ -45,8 +45,8 @@ export class FailoverLease {
   async #ask(): Promise<void> {
     const { sharedState, runtime: { clock } } = this.#client;
     if (!sharedState || !isLeasing(sharedState.store)) return;
-    if (sharedState.reporter === "") sharedState.reporter = drawReporter(this.#client);
-    const { store, reporter: holder } = sharedState;
+    const { store } = sharedState;
+    const holder = reporterOf(this.#client, sharedState);
     try {
       const asked = store.lease({ name: NAME, holder, ttlMs: TTL_MS });
       const answer = await withTimeout(asked, boundOf(this.#client, LIMIT_MS));

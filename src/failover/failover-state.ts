@@ -4,10 +4,9 @@
  * @module
  */
 
-import type { SlowPrimaryWatch } from "../health/state.ts";
 import type { KnownPrimary } from "./rules/state.ts";
 
-/** Plain data, except for `slowPrimaryWatch`. */
+/** Plain data. */
 export interface FailoverMemory {
   /** Whether `detect-primary-failure.ts` investigates the primary. */
   isInvestigating: boolean;
@@ -32,7 +31,6 @@ export interface FailoverMemory {
   isFailingBack: boolean;
   /** Since when the declared primary has been a healthy replica. */
   healthyReplicaSince: number | undefined;
-  slowPrimaryWatch: SlowPrimaryWatch | undefined;
 }
 
 export function createFailoverMemory(): FailoverMemory {
@@ -50,6 +48,5 @@ export function createFailoverMemory(): FailoverMemory {
     isReconciling: false,
     isFailingBack: false,
     healthyReplicaSince: undefined,
-    slowPrimaryWatch: undefined,
   };
 }

@@ -13,7 +13,7 @@ import { whyQuorumImpossible } from "./rules/missing-standbys.ts";
 import { nextReconciliationStep } from "./rules/reconcile-cluster.ts";
 import { describeStep } from "./describe-step.ts";
 import { actsForAll, whyNeverPromoted } from "./failover-preconditions.ts";
-import { planProbes } from "../health/probes/monitor.ts";
+import { requestProbeBy } from "../health/probes/monitor.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
 import { generationOf } from "../model/topology.ts";
@@ -62,17 +62,20 @@ function isSettled({ failoverMemory: { lastPrimary } }: FailoverClient, id: stri
 }
 
 /** Asks for an early health check, and with it the next reconciliation: until then commits are not protected. */
-function retrySoon(client: FailoverClient, { id, probes }: HealthEndpoint): void {
+function retrySoon(client: FailoverClient, endpoint: HealthEndpoint): void {
   const { failoverMemory, runtime: { clock, random } } = client;
   failoverMemory.failedAttempts++;
   const failures = failoverMemory.failedAttempts;
   const pauses = { firstMs: SETTLED_MS, maxMs: PROBE_NUMBERS.intervalMs };
   const dueAt = clock.now() + backoffMs(failures, random(), pauses);
-  probes.requestedAt = Math.min(probes.requestedAt, dueAt);
-  planProbes(client);
+  requestProbeBy(client, endpoint, dueAt);
   // The first attempt may only have met the lock of another process.
   if (failures === 1 || failoverMemory.lastReportedReason !== undefined) return;
-  reportOnce(client, id, "no automatic failover until recovery.synchronous covers all writes");
+  reportOnce(
+    client,
+    endpoint.id,
+    "no automatic failover until recovery.synchronous covers all writes",
+  );
 }
 
 /** Reconciles the cluster, step by step, until it is in order. Never rejects. */

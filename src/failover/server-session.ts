@@ -140,10 +140,9 @@ export class ServerSession {
     const askedAt = this.#client.runtime.clock.now();
     // Before it is cleared: a connection given up meanwhile must not come back.
     if (isAwaited && borrowed.lease) pool.renew(borrowed.lease);
-    // Counted as connecting, so that the pool opens no other connection for the first waiting call.
-    if (isAwaited) pool.permits.connecting++;
+    const stopExpecting = isAwaited ? pool.expectConnection() : undefined;
     const isClear = await this.#unlock(borrowed).catch(() => false);
-    if (isAwaited) pool.permits.connecting--;
+    stopExpecting?.();
     // A session that still reports a replica would change the topology back.
     const isOutdated = isAwaited && borrowed.connection.toldRole === "replica";
     if (isClear && !isOutdated) return borrowed.giveBack(askedAt, "a failover left it");

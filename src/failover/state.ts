@@ -21,7 +21,8 @@ import type { Subrequests } from "./rules/subrequests.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { Queue } from "../async/queue.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
-import type { HealthEndpoint, NewSessionProbes } from "../health/state.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import type { RunningFailover } from "../routing/state.ts";
 
 /** The settings for recovery and failover. */
 export interface RecoverySettings extends LadderOptions {
@@ -94,6 +95,7 @@ export interface FailoverClient extends SharingClient {
   readonly scope: FailoverScope;
   /** The calls that no endpoint can take yet. */
   readonly waitQueue: WaitQueue;
+  runningFailover: RunningFailover | undefined;
   /** When the last search for the primary ended. */
   searchedAt: number;
   /** What the next failover needs to know from before. */
@@ -106,6 +108,15 @@ export interface FailoverEndpoint extends SharingEndpoint {
   promotionAttempts: PromotionAttempts;
   /** For a lost primary: the replicas that were asked to promote and have not reported themselves primary. */
   askedToPromote: readonly string[];
+}
+
+/** An outage of an endpoint, as its callers see it. */
+export interface Outage {
+  since: number;
+  /** When a call last needed the endpoint. */
+  neededAt: number;
+  /** When it last failed a call that then waited, or a probe as the primary. */
+  failedAt: number;
 }
 
 /** The owner of I/O (the process or one request), as far as this folder and those below know it. */
@@ -140,8 +151,11 @@ export interface WaitingCall extends Wait, WatchedWork {
 }
 
 /** A primary that became a replica: a failover is under way, or its address leads to another server for a while. */
-export interface LostPrimary extends NewSessionProbes {
+export interface LostPrimary {
   readonly endpoint: HealthEndpoint;
+  readonly since: number;
+  /** When a new session was last probed. */
+  askedAt: number;
 }
 
 /** The wait queue of one client. */
@@ -170,6 +184,8 @@ export interface WaitQueue {
   readonly subrequests: Subrequests;
   /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
   atBegin: Readonly<WaitQueue["counts"]> | undefined;
+  /** The last outage of each endpoint that calls have waited for. */
+  readonly outages: WeakMap<HealthEndpoint, Outage>;
   /** The rounds' backoff for each endpoint that is full. */
   readonly fullProbes: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */

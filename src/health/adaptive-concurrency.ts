@@ -7,13 +7,14 @@
 
 import {
   allowed,
+  fullLimit,
   learnsUsual,
   type LimitEvent,
   type LimitOptions,
   reasonOf,
   stepLimit,
 } from "./rules/concurrency-limit.ts";
-import type { Permits } from "../pool/rules/permits.ts";
+import { type Permits, restartPeak } from "../pool/rules/permits.ts";
 import { ENOUGH, notePace, slowness } from "../time/pace.ts";
 import { rescore } from "./circuit-breaker.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation, ServiceTimes } from "./state.ts";
@@ -108,6 +109,14 @@ export function lowerLimit(client: HealthClient, endpoint: HealthEndpoint, open?
   moveLimit(client, endpoint, { type: "refused", open });
 }
 
+/** Raises the pool's `max`, and the limit with it. */
+export function raiseMax(endpoint: HealthEndpoint, max: number): void {
+  const { pool, serviceTimes } = endpoint;
+  pool.setMax(max);
+  serviceTimes.limits = { ...serviceTimes.limits, max };
+  endpoint.limit = fullLimit(serviceTimes.limits);
+}
+
 function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number): void {
   const { serviceTimes: own, pool, pace } = endpoint;
   const { permits } = pool;
@@ -127,7 +136,7 @@ function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number
   own.windowAt = now;
   own.calls = 0;
   own.usualCalls = 0;
-  permits.peakInUse = permits.inUse;
+  restartPeak(permits);
   rescore(endpoint, now);
   own.onWindow?.(now);
 }

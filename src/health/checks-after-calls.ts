@@ -7,6 +7,7 @@
 
 import { hasStopped, PRECISION_MS, STOPPED_AFTER_MS } from "./rules/replication-lag.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** A database that scales to zero is still awake this long after a call: Neon's shortest setting. */
 export const AWAKE_MS = 60_000;
@@ -33,16 +34,17 @@ export function checksFollowCalls(
  * When it last answered a call of this client. For a stopped replica, a read that avoided it counts too: the check takes
  * the place of that read, since nothing else would show that it replicates again.
  */
-export function calledAt({ answeredAt, wantedAt, member }: HealthEndpoint): number {
-  return hasStopped(member.load) ? Math.max(answeredAt, wantedAt) : answeredAt;
+export function calledAt(endpoint: HealthEndpoint): number {
+  const answeredAt = answeredCallAt(endpoint);
+  return hasStopped(endpoint.member.load) ? Math.max(answeredAt, endpoint.wantedAt) : answeredAt;
 }
 
 /** When the next check of a replica's lag is due; `Infinity`: not before another call. */
 export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
-  const { settings: { probe: { intervalMs } }, sharedMonitoring, usage } = client;
+  const { settings: { probe: { intervalMs } }, hooks: { sharedMonitoring }, usage } = client;
   const { member: { load }, probes, shared } = endpoint;
   if (!isLeftToLagChecks(client, endpoint)) return Infinity;
-  const checkedAt = Math.max(probes.endedAt, endpoint.measuredAt ?? -Infinity, shared.lagAt);
+  const checkedAt = Math.max(probes.endedAt, endpoint.measuredAt ?? -Infinity, endpoint.lagAt);
   const isLagging = (load.lagMs ?? 0) > PRECISION_MS || hasStopped(load);
   // The next figure shows whether a replica that lags has stopped.
   const pauseMs = isLagging && !hasStopped(load)
@@ -62,7 +64,10 @@ export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, no
 }
 
 /** Whether it may be a replica, and gets no other check: one that is in doubt has its own schedule. */
-function isLeftToLagChecks({ sharedMonitoring }: HealthClient, endpoint: HealthEndpoint): boolean {
+function isLeftToLagChecks(
+  { hooks: { sharedMonitoring } }: HealthClient,
+  endpoint: HealthEndpoint,
+): boolean {
   const { member, health, circuit, probes } = endpoint;
   return member.role !== "primary" && health.state === "alive" && circuit.phase === "closed" &&
     probes.runningSince === undefined && sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
@@ -71,9 +76,10 @@ function isLeftToLagChecks({ sharedMonitoring }: HealthClient, endpoint: HealthE
 /** Whether a primary that scales to zero may be asked for its position, to compare a replica's with it: once after a call. */
 export function mayAskForPosition(
   client: HealthClient,
-  { answeredAt, wantedAt, shared, member }: HealthEndpoint,
+  endpoint: HealthEndpoint,
 ): boolean {
-  const last = Math.max(answeredAt, wantedAt, shared.calledAt);
+  const { wantedAt, shared, member } = endpoint;
+  const last = Math.max(answeredCallAt(endpoint), wantedAt, shared.calledAt);
   return isInUseSince(client, last, member.said?.at ?? -Infinity, client.runtime.clock.now());
 }
 
@@ -95,7 +101,7 @@ export function hasOutdatedLag(
   endpoint: HealthEndpoint,
   now: number,
 ): boolean {
-  const { member: { load }, shared } = endpoint;
+  const { load } = endpoint.member;
   return load.lagMs !== undefined && checksFollowCalls(client, endpoint) && !hasStopped(load) &&
-    now - shared.lagAt > LAG_VALID_INTERVALS * client.settings.probe.intervalMs;
+    now - endpoint.lagAt > LAG_VALID_INTERVALS * client.settings.probe.intervalMs;
 }

@@ -12,6 +12,7 @@ import { lowerLimit } from "./adaptive-concurrency.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { requestCheck } from "./probes/requests.ts";
+import { takeFullReport } from "../pool/pool-counts.ts";
 
 /**
  * The time between two tries at a full server: within seconds each process is to have a share
@@ -38,8 +39,7 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
   let crowdedUntil = 0;
   endpoint.serviceTimes.onWindow = (now) => {
     const { pool } = endpoint;
-    if (pool.counts.hasFullReport) {
-      pool.counts.hasFullReport = false;
+    if (takeFullReport(pool.counts)) {
       tries = 0;
       crowdedUntil = now + CROWDED_MS;
       if (pool.size > 1) lowerLimit(client, endpoint, pool.size);

@@ -50,6 +50,14 @@ export function suspect(client: HealthClient, endpoint: HealthEndpoint): void {
   updateHealth(client, endpoint, { type: "failed", by: "query" });
 }
 
+/**
+ * A call repeats a login that was a probe. As the attempts of a write, these count for the circuit breaker, and do not take
+ * the endpoint down.
+ */
+export function noteLoginRetry(endpoint: HealthEndpoint): void {
+  endpoint.health = { ...endpoint.health, failures: 0 };
+}
+
 /** Emits an event if the set of warnings changed. */
 export function emitWarnings(client: HealthClient, endpoint: HealthEndpoint): void {
   const input = scoreInput(endpoint, client.runtime.clock.now());

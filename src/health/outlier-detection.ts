@@ -48,7 +48,7 @@ function compareEndpoints(client: HealthClient, now: number): void {
     endpoint.ejectedUntil = now + forMs;
     // Its return begins a new slow start.
     endpoint.ramp = undefined;
-    client.ejections++;
+    countEjections(client);
     client.bus.emit({ type: "ejection", endpoint: id, change: "ejected", because });
   }
   for (const endpoint of client.endpoints.values()) {
@@ -56,12 +56,17 @@ function compareEndpoints(client: HealthClient, now: number): void {
     if (endpoint.ejectedUntil > 0 && !isEjected(client.outliers, endpoint.id, now)) {
       const because = now < endpoint.ejectedUntil ? "too few others are left" : "its time is over";
       endpoint.ejectedUntil = 0;
-      client.ejections--;
+      countEjections(client);
       client.bus.emit({ type: "ejection", endpoint: endpoint.id, change: "returned", because });
       beginSlowStart(client, endpoint);
     }
   }
   updatePanic(client);
+}
+
+/** Call it when an endpoint was ejected, has returned or was removed. Selection reads the result for each call. */
+export function countEjections(client: HealthClient): void {
+  client.ejections = [...client.endpoints.values()].filter((one) => one.ejectedUntil > 0).length;
 }
 
 /** Only endpoints that may serve reads are compared. */

@@ -21,6 +21,7 @@ import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation } from "./state.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** Records an answer. In the usual case this writes a few numbers and allocates nothing. */
 export function reportSuccess(
@@ -37,9 +38,10 @@ export function reportSuccess(
   const { slowCallMs, slowCallRatio } = client.settings.circuit;
   const slow = slowCallRatio !== undefined && operation.serviceMs >= slowCallMs;
   endpoint.answered++;
-  if (now - endpoint.answeredAt > CONFIRMED_MS) endpoint.member.load.busySince = now;
-  endpoint.member.load.busyUntil = now;
-  endpoint.answeredAt = now;
+  const { load } = endpoint.member;
+  const { busySince = Infinity, busyUntil = -Infinity } = load;
+  if (busySince === Infinity || now - busyUntil > CONFIRMED_MS) load.busySince = now;
+  load.busyUntil = now;
   endpoint.lastError = undefined;
   note(endpoint.latencySketch, operation.serviceMs, now);
   record(endpoint.window, now, slow ? "slow" : "success");
@@ -49,6 +51,29 @@ export function reportSuccess(
   countRead(client, endpoint, operation);
   if (slow) countAgainstCircuit(client, endpoint, { type: "slow", round }, "too many slow calls");
   else recordAnswer(client, endpoint, round);
+}
+
+/** Records the answer to a further statement of an attempt. The attempt is one sample of the endpoint's latency. */
+export function reportFurtherAnswer(endpoint: HealthEndpoint, operation: HealthOperation): void {
+  endpoint.answered++;
+  tellAttempt(operation, endpoint, undefined);
+}
+
+/** Counts a failed attempt, whoever is to blame. `reportFailure` says what follows for the circuit. */
+export function countFailure(
+  endpoint: HealthEndpoint,
+  operation: HealthOperation,
+  outcome: Outcome,
+): void {
+  // A refused statement is an answer: it shows that the endpoint works.
+  if (outcome.scope === "statement") endpoint.lastError = undefined;
+  // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
+  if (outcome.kind === "readOnly" && outcome.isThere && answeredCallAt(endpoint) === -Infinity) {
+    endpoint.member.load.busyUntil = operation.now;
+  }
+  tellAttempt(operation, endpoint, outcome);
+  endpoint.failed++;
+  endpoint.lastFailure = outcome.kind;
 }
 
 /** Records a failure. Only a failure of the endpoint itself counts for its circuit. */
@@ -190,6 +215,24 @@ export function reportOvertaken(
   moveCircuit(client, endpoint, { type: "neutral", round }, "");
 }
 
+/**
+ * Records that a hedged read has overtaken the attempt, which would have taken at least its time so far. Returns whether
+ * the endpoint has answered nothing since that last happened.
+ */
+export function countOvertaken(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  operation: HealthOperation,
+): boolean {
+  if (operation.serviceMs > 0) {
+    note(endpoint.latencySketch, operation.serviceMs, operation.now);
+    recordServiceTime(client, endpoint, operation);
+  }
+  const isSilent = endpoint.answeredWhenOvertaken === endpoint.answered;
+  endpoint.answeredWhenOvertaken = endpoint.answered;
+  return isSilent;
+}
+
 /** Records that an endpoint was promoted, or that its stall is over: its calls must not queue for half-open trials. */
 export function reportRecovered(
   client: HealthClient,
@@ -211,7 +254,7 @@ export function isolate(
   endpoint: HealthEndpoint,
   hold: "isolate" | "release",
 ): void {
-  endpoint.shared.isIsolatedHere = hold === "isolate";
+  endpoint.isIsolatedHere = hold === "isolate";
   moveCircuit(client, endpoint, { type: hold }, "by hand");
   rescore(endpoint, client.runtime.clock.now());
 }
@@ -232,7 +275,7 @@ export function noteChosen(
   operation.circuitRound = endpoint.circuit.round;
 }
 
-/** A read depends on a health check of the endpoint, without going there. That check may wake it, as a call would. */
+/** A call needs the endpoint or its health check, without going there. A check may now wake it, as a call would. */
 export function noteWanted(endpoint: HealthEndpoint, now: number): void {
   endpoint.wantedAt = now;
 }

@@ -42,9 +42,6 @@ function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined)
   if (clock.now() >= endpoint.ladder.dueAt) {
     const next = climb(endpoint.ladder, clock.now(), random(), client.settings.recovery);
     endpoint.ladder = next;
-    // A connection that comes back from its caller has answered, and stays: logins may be all that fails.
-    const { pool } = endpoint;
-    const present = [...pool.leases].filter(({ generation }) => generation === pool.generation);
     const { rung, attempt } = next.last;
     client.bus.emit({
       type: "recovery",
@@ -55,9 +52,8 @@ function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined)
       because: REASONS[rung],
     });
     if (rung === "rebuildClient") endpoint.connector = renewClient(endpoint.connector);
-    if (rung === "refresh") pool.clear("recovery");
-    else if (rung !== "isolate") pool.rebuild(endpoint.connector);
-    for (const lease of present) lease.generation = pool.generation;
+    if (rung === "refresh") endpoint.pool.recover();
+    else if (rung !== "isolate") endpoint.pool.recover(endpoint.connector);
   }
   endpoint.recoveryTimer?.cancel();
   const delayMs = Math.max(0, endpoint.ladder.dueAt - clock.now());

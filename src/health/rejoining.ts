@@ -1,11 +1,14 @@
 /**
- * Replicas that are about to follow a new primary.
+ * Endpoints that get no calls because of their role (an old primary, another database): whether they are about to follow
+ * the primary, and one event for each change of that.
  *
  * @module
  */
 
-import { REJOIN_EXPECTED_MS } from "../topology/rules/rejoin-status.ts";
-import type { HealthEndpoint } from "./state.ts";
+import { nextRejoinStatus, REJOIN_EXPECTED_MS } from "../topology/rules/rejoin-status.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { isBarred } from "../model/role-event.ts";
+import type { RoleReport } from "../model/role-report.ts";
 
 /**
  * Whether an outdated endpoint may follow the primary any moment: it was a replica until the
@@ -33,4 +36,35 @@ export function rejoinLateMs(endpoint: HealthEndpoint, now: number): number | un
   const isLate = lastReport?.report.receivedPosition !== undefined &&
     rejoinStatus?.state === "following";
   return isLate ? now - rejoinStatus.since : Infinity;
+}
+
+/** Updates the status of the endpoints that another endpoint's report has shown to be of another database. */
+export function reportOtherDatabases(client: HealthClient): void {
+  for (const endpoint of client.endpoints.values()) {
+    const { isOtherDatabase, said: last, absence } = endpoint.member;
+    if (isOtherDatabase && last && !absence) updateRejoinStatus(client, endpoint, last.report);
+  }
+}
+
+/**
+ * Updates the status after a role report was applied. The error of a call that finds no endpoint
+ * gives the same reason.
+ */
+export function updateRejoinStatus(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  report: RoleReport,
+): void {
+  const { topology } = client;
+  const { member, rejoinStatus: before } = endpoint;
+  const now = client.runtime.clock.now();
+  const status = nextRejoinStatus(before, { topology, member, report }, now);
+  if (!status) return;
+  if (isBarred(member.role)) {
+    endpoint.lastError = { kind: "misconfigured", message: status.because };
+  }
+  if (status === before) return;
+  endpoint.rejoinStatus = status;
+  const { state, because } = status;
+  client.bus.emit({ type: "returned", endpoint: endpoint.id, state, because });
 }

@@ -40,7 +40,7 @@ export function settleLag(
   endpoint: HealthEndpoint,
   asked?: "primary" | "both",
 ): boolean {
-  const { lagReading: reading, member: { load, role }, shared, probes } = endpoint;
+  const { lagReading: reading, member: { load, role }, probes } = endpoint;
   if (!reading) return true;
   const lagMs = judge(client, endpoint, reading, asked);
   if (lagMs === "open") {
@@ -62,9 +62,9 @@ export function settleLag(
   if (wasCurrent && (lagMs ?? 0) > PRECISION_MS && isMonitored(client, endpoint)) {
     probes.requestedAt = Math.min(probes.requestedAt, now + STOPPED_AFTER_MS);
   }
-  shared.lagAt = reading.at;
-  shared.ownLag = true;
-  client.sharedMonitoring?.onLagMeasured(endpoint);
+  endpoint.lagAt = reading.at;
+  endpoint.isOwnLag = true;
+  client.hooks.sharedMonitoring?.onLagMeasured(endpoint);
   rescore(endpoint, now);
   emitWarnings(client, endpoint);
   return true;
@@ -102,13 +102,13 @@ function recordFigure(
 /** By the store's record. A replica then has nothing to replay, and has not stopped. */
 function isPrimaryDown({ endpoints }: HealthClient): boolean {
   return [...endpoints.values()].some((one) =>
-    one.member.role === "primary" && one.downSince !== undefined
+    one.member.role === "primary" && one.shared.downSince !== undefined
   );
 }
 
 /** Whether the figure is worth a question to the primary: an idle client would log in for it. */
 function isLagNeeded(client: HealthClient): boolean {
-  const { running, runtime, settings, sharedMonitoring } = client;
+  const { running, runtime, settings, hooks: { sharedMonitoring } } = client;
   const since = runtime.clock.now() -
     Math.min(settings.probe.intervalMs, settings.pool.idleTimeoutMs);
   return running > 0 || sharedMonitoring !== undefined ||

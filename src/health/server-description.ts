@@ -12,6 +12,7 @@ import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { checksSuspects, isMonitored } from "./probes/is-monitored.ts";
 import { isStillStopped } from "./rules/replication-lag.ts";
 import { AWAKE_MS } from "./checks-after-calls.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 
 /** A call takes a server of the lowest rank (`routing/ranking.ts`). Only a call can rank a server as `tried`. */
 export const RANK = {
@@ -76,12 +77,12 @@ export function describeServer(
   endpoint: HealthEndpoint,
   now: number,
 ): ServerDescription {
-  const { circuit, health, suspicion, refusesWritesSince, member } = endpoint;
+  const { circuit, health, refusesWritesSince, member, shared } = endpoint;
   const { role, load } = member;
   const { phase } = circuit;
-  const answeredAt = Math.max(endpoint.answeredAt, endpoint.shared.probedAt);
+  const lastAnswerAt = Math.max(load.busyUntil ?? -Infinity, endpoint.probes.answeredAt);
   const isUnverified = endpoint.mayBeOutdated && !member.said;
-  const isInDoubt = isUnverified || health.state !== "alive" || suspicion !== undefined;
+  const isInDoubt = isUnverified || health.state !== "alive" || shared.suspicion !== undefined;
 
   const reasons: Reason[] = [];
   if (member.draining) reasons.push("draining");
@@ -94,13 +95,13 @@ export function describeServer(
   if (health.state === "suspect" && isMonitored(client, endpoint, now)) reasons.push("recovering");
   if (endpoint.ramp) reasons.push("slow start");
 
-  const idleMs = now - Math.max(answeredAt, endpoint.shared.calledAt);
+  const idleMs = now - Math.max(lastAnswerAt, shared.calledAt);
   const sleep = idleMs > AWAKE_MS ? "mayBeAsleep" : "awake";
   return {
     role,
     rank: reasons[0] === undefined ? RANK.usable : RANK[RANK_OF[reasons[0]]],
     reasons,
-    answeredAt,
+    answeredAt: lastAnswerAt,
     isSuspect: isUnverified || reasons.includes("suspect"),
     phase,
     cooldownMs: phase === "closed" ? 0 : cooldownMs(circuit, now),
@@ -126,10 +127,10 @@ function doubtsAbout(
   isUnverified: boolean,
   now: number,
 ): Reason[] {
-  const { health, suspicion } = endpoint;
+  const { health, shared: { suspicion } } = endpoint;
   const hasFailed = health.state === "suspect" && health.successes === 0 && checksSuspects(client);
   const isSuspected = suspicion !== undefined && now < suspicion.until &&
-    Math.max(endpoint.answeredAt, endpoint.shared.probedAt) <= suspicion.since;
+    answeredAt(endpoint) <= suspicion.since;
   const doubts: Reason[] = [];
   // Without health checks, only calls can show that a server is back.
   if (health.state === "down" && isMonitored(client, endpoint, now)) doubts.push("down");

@@ -14,7 +14,7 @@ import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { describeServer } from "./server-description.ts";
 import { codeOf, refusalOf, refusedLogin } from "./unavailable-reason.ts";
 import { scoreInput } from "./circuit-breaker.ts";
-import { answeredAt } from "../topology/split-brain.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 
 /** These fields of `EndpointStats` are explained there. */
 export interface ServerStatus {
@@ -40,12 +40,12 @@ export function statusOf(
   now: number,
 ): ServerStatus {
   const { reasons, phase, answeredAt, isSuspect } = describeServer(client, endpoint, now);
-  const { health: { state }, downSince = -Infinity, isCheckRequested, ramp } = endpoint;
+  const { health: { state }, shared: { downSince = -Infinity }, probes, ramp } = endpoint;
   const refused = refusedLogin(endpoint);
   const code = codeOf(refused) ?? refused?.kind;
   // A new client does not live to see the failures that take an endpoint down.
   const isDown = refused !== undefined || answeredAt < downSince ||
-    (hasOnlyFailed(endpoint) && isCheckRequested);
+    (hasOnlyFailed(endpoint) && probes.wasForOperator);
   const signs: ScoreInput = {
     ...scoreInput(endpoint, now),
     ...(isDown && !refused && { suspicion: "down" }),

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { admitsByRamp, isOver } from "./rules/slow-start.ts";
+import { admitsByRamp, isOver, type Ramp } from "./rules/slow-start.ts";
 import { forget } from "./rules/load.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import type { Member } from "../model/topology.ts";
@@ -21,6 +21,21 @@ export function beginSlowStart(client: HealthClient, endpoint: HealthEndpoint): 
   if (!hasPeer(client, endpoint) || rampMs === 0) return;
   endpoint.ramp = { startedAt: client.runtime.clock.now(), overMs: rampMs };
   client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: rampMs });
+}
+
+/** Follows the slow start of all processes together: each sends the same share of its load, and the shares add up. */
+export function joinSlowStart(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  ramp: Ramp,
+  now: number,
+): void {
+  if (isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
+  const isNew = !endpoint.ramp;
+  endpoint.ramp = ramp;
+  if (isNew) {
+    client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: ramp.overMs });
+  }
 }
 
 function hasPeer(client: HealthClient, { id, member }: HealthEndpoint): boolean {

@@ -13,16 +13,16 @@ import type { OutcomeKind } from "../model/outcome.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { LatencySketch } from "../observability/rules/latency.ts";
 import type { Pool } from "../pool/pool.ts";
-import type { Vitals } from "../ports/connector.ts";
+import type { Connector, Vitals } from "../ports/connector.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Pace } from "../time/pace.ts";
 import type { CallWindow } from "../time/window.ts";
 import type {
-  LastError,
   TopologyClient,
   TopologyEndpoint,
+  TopologyHooks,
   TopologyOperation,
   TopologyScope,
   TopologySettings,
@@ -34,6 +34,7 @@ import type { OutlierOptions, Outliers } from "./rules/outlier-detection.ts";
 import type { Ladder, LadderOptions } from "./rules/recovery-ladder.ts";
 import type { Ramp } from "./rules/slow-start.ts";
 import type { ProbeHistory } from "./rules/probe-schedule.ts";
+import type { RejoinStatus } from "../topology/rules/rejoin-status.ts";
 
 /** How and when endpoints are probed. */
 export interface ProbeSettings extends HealthOptions {
@@ -71,6 +72,12 @@ export interface HealthSettings extends TopologySettings {
   readonly rampMs: number;
 }
 
+/** An endpoint's last error, with a message that is safe to include in other errors. */
+export interface LastError {
+  readonly kind: OutcomeKind;
+  readonly message: string;
+}
+
 /** What a probe of an endpoint found. */
 export type ProbeResult =
   | {
@@ -78,8 +85,15 @@ export type ProbeResult =
     readonly report?: RoleReport | undefined;
     /** The failed check, of those that an endpoint can fail while it is alive. */
     readonly failed?: Check | undefined;
+    /** No question reached the endpoint, so its state stays as it was. */
+    readonly wasNotAsked?: true;
   }
-  | { readonly alive: false; readonly report?: never; readonly failure: Failure };
+  | {
+    readonly alive: false;
+    readonly report?: never;
+    readonly wasNotAsked?: never;
+    readonly failure: Failure;
+  };
 
 /** The probes of an endpoint, as far as requests that cannot share a promise need to know them. */
 export interface SharedProbe {
@@ -88,15 +102,6 @@ export interface SharedProbe {
   /** The number of probes that have ended, and the result of the last one. */
   ended: number;
   result: ProbeResult | undefined;
-}
-
-/** An outage of an endpoint, as its callers see it. */
-export interface Outage {
-  since: number;
-  /** When a call last needed the endpoint. */
-  neededAt: number;
-  /** When it last failed a call that then waited, or a probe as the primary. */
-  failedAt: number;
 }
 
 /** What one endpoint did since the last sweep of outlier detection. Hot counters. */
@@ -113,7 +118,7 @@ export interface Monitor {
   wakeAt: number;
   /** From when the end of a call looks for checks that are due. */
   reviewAt: number;
-  /** Until when the first checks wait for the shared state. */
+  /** Until when the first checks wait for the shared state; `-Infinity`: no checks run at intervals yet. */
   notBefore: number;
 }
 
@@ -135,8 +140,6 @@ export interface SharedMonitoring {
 export interface ClientUse {
   /** The time of its first call. */
   readonly startedAt: number;
-  /** The number of connections that `db.listen()` maintains. Each has a heartbeat of its own. */
-  listens: number;
   /** Since when no call is to be expected; `undefined`: one may come at any time. */
   unusedSince(): number | undefined;
   /** Whether another client for the same endpoints was created since this one was last used. */
@@ -149,15 +152,20 @@ export interface ClientUse {
   followsStore(): boolean;
 }
 
-/** Starts to examine a primary that does not answer, if this process may have to replace it. */
-export interface SlowPrimaryWatch {
-  /** A probe in that scope has had no answer for a while. */
-  begin(endpoint: HealthEndpoint, scope: HealthScope): void;
+/** The hooks by which this folder and those below call the folders above. */
+export interface HealthHooks extends TopologyHooks {
+  /** Absent: this process does all its probes itself. */
+  readonly sharedMonitoring?: SharedMonitoring;
+  /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
+  awaitSharedState?(scope: HealthScope, how?: "join" | "record"): Promise<void> | undefined;
+  /** A probe of the primary has had no answer for a while. Absent: nothing would be done about that. */
+  onSlowPrimary?(endpoint: HealthEndpoint, scope: HealthScope): void;
 }
 
 /** A client, as far as this folder and those below know it. */
 export interface HealthClient extends TopologyClient {
   readonly settings: HealthSettings;
+  readonly hooks: HealthHooks;
   readonly endpoints: ReadonlyMap<string, HealthEndpoint>;
   /** The I/O that calls may use, where it outlives a request. */
   readonly scope: HealthScope;
@@ -174,31 +182,25 @@ export interface HealthClient extends TopologyClient {
    * next one is expected.
    */
   tickedUntil: number;
-  /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
-  isMonitoring: boolean;
   readonly monitor: Monitor;
   /** The failover that runs in this process. */
   readonly runningFailover: { readonly from: HealthEndpoint } | undefined;
   /** The number of running calls. */
-  running: number;
-  /** `undefined`: this process does all its probes itself. */
-  sharedMonitoring: SharedMonitoring | undefined;
-  /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
-  awaitSharedState?(scope: HealthScope, how?: "join" | "record"): Promise<void> | undefined;
+  readonly running: number;
   /** `undefined`: the client has not been used yet. */
-  usage: ClientUse | undefined;
+  readonly usage: ClientUse | undefined;
   /** `undefined`: the client knows of no platform that suspends it (`client/suspension.ts`). */
-  suspension: { readonly stopsProbes: boolean } | undefined;
+  readonly suspension: { readonly stopsProbes: boolean } | undefined;
   /** The number of calls that failed for good. */
   failedCalls: number;
-  /**
-   * Receives a primary that does not answer a probe soon, if this process may have to replace it.
-   */
-  readonly failoverMemory: { slowPrimaryWatch?: SlowPrimaryWatch | undefined };
 }
 
 /** An endpoint, as far as this folder and those below know it. */
 export interface HealthEndpoint extends TopologyEndpoint {
+  /** Replaced when recovery creates the driver's client again. */
+  connector: Connector;
+  /** What `detect-pooler.ts` has proven, and with which connector. */
+  poolerTest: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
   circuit: Circuit;
   /** Its last probe had no valid credentials, which a call may have (`call/selection/check-role.ts`). */
   lacksCredentials: boolean;
@@ -214,23 +216,19 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Since when its probes fail although its server may be running (`stall.ts`). */
   stalledSince: number | undefined;
   lastFailure: OutcomeKind | undefined;
+  /** Why its last attempt failed; `undefined`: it has answered since, or was not asked yet. */
+  lastError: LastError | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
   unavailableReason: LastError | undefined;
   /** Whether it has ever said that it is starting or shutting down. In between it refuses connections. */
   hasReportedRestart: boolean;
-  /** The outage that calls wait for; `undefined`: there was none. */
-  outage: Outage | undefined;
   /** The probes of all requests. */
   readonly sharedProbe: SharedProbe;
   /** Whether it is believed to be alive, and since when. */
   health: Health;
   healthSince: number;
-  /** A check has run for an operator, who cannot wait for further ones. */
-  isCheckRequested: boolean;
-  /** When the outage began that the store has recorded. It decides no call. */
-  downSince: number | undefined;
-  /** Since when other processes suspect it, and until when that holds without news from the store. */
-  suspicion: { readonly since: number; readonly until: number } | undefined;
+  /** An operator isolated it in this process. A release elsewhere does not end that. */
+  isIsolatedHere: boolean;
   /** The recovery under way. */
   ladder: Ladder;
   /** The measurements of the last full probe. */
@@ -239,6 +237,9 @@ export interface HealthEndpoint extends TopologyEndpoint {
   measuredAt: number | undefined;
   /** A measurement of its lag that has yet to be compared with the primary (`replication-lag.ts`). */
   lagReading: LagReading | undefined;
+  /** When its lag was measured, by any process, and whether this one did. */
+  lagAt: number;
+  isOwnLag: boolean;
   /** Whether health checks record its lag although none run at intervals. The figure then expires with the shared state. */
   isLagWanted: boolean;
   /** Its intended delay, when it last told one. */
@@ -275,25 +276,22 @@ export interface HealthEndpoint extends TopologyEndpoint {
   wantedAt: number;
   /** The last role that a connection reported unasked. */
   lastToldRole: Role | undefined;
+  /**
+   * The last status report while it got no calls because of its role; `undefined`: there was none.
+   */
+  rejoinStatus: RejoinStatus | undefined;
   readonly probes: ProbeHistory;
-  readonly shared: ProbeTimes;
+  readonly shared: StoredFindings;
 }
 
-/** What this process knows of an endpoint's probes, and reports to others. */
-export interface ProbeTimes {
-  /** When it last answered a probe. */
-  probedAt: number;
-  /** Of a database that scales to zero: the last call that the store has recorded, of any process. */
-  calledAt: number;
-  /** When a probe of it was found to take long. */
-  slowProbeAt: number;
-  /** Whether other processes report something else than this one found: a new probe is needed. */
-  needsProbe: boolean;
-  /** When its lag was measured, by any process, and whether this one did. */
-  lagAt: number;
-  ownLag: boolean;
-  /** Whether an operator isolated it in this process, whatever other processes report. */
-  isIsolatedHere: boolean;
+/** What the store has recorded of an endpoint, from any process. */
+export interface StoredFindings {
+  /** Of a database that scales to zero: the last call. */
+  readonly calledAt: number;
+  /** When its outage began. It decides no call. */
+  readonly downSince: number | undefined;
+  /** Since when other processes suspect it, and until when that holds without news from the store. */
+  readonly suspicion: { readonly since: number; readonly until: number } | undefined;
 }
 
 /** The I/O that calls may use, as far as this folder and those below know it. */
@@ -341,18 +339,14 @@ export interface ServiceTimes {
   onWindow: ((now: number) => void) | undefined;
 }
 
-/** When a new session was last probed, and since when there is a reason for it. */
-export interface NewSessionProbes {
-  readonly since: number;
-  askedAt: number;
-}
-
 /** The refused writes of an endpoint that counts as the primary. */
-export interface WriteRefusals extends NewSessionProbes {
+export interface WriteRefusals {
+  /** The first and the last refusal, and when a new session was last probed. */
   since: number;
   metAt: number;
+  askedAt: number;
   /** Whether the last new session takes writes. */
   takesWrites: boolean;
   /** Whether the next probe needs a new session. */
-  isOpen: boolean;
+  needsNewSession: boolean;
 }

@@ -11,8 +11,7 @@ import { showsRestart } from "../outcomes/restart.ts";
 import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
-import type { HealthEndpoint } from "./state.ts";
-import type { LastError } from "../topology/state.ts";
+import type { HealthEndpoint, LastError } from "./state.ts";
 
 /** An error with what the database or the network reported. */
 export interface ReportedError extends LastError {
@@ -35,7 +34,7 @@ export function recordOpenReason(
   because: string,
 ): void {
   // An endpoint that an operator isolated in this process has no error.
-  if (type === "isolate" && endpoint.shared.isIsolatedHere) return;
+  if (type === "isolate" && endpoint.isIsolatedHere) return;
   if (isLoginError(endpoint.lastError)) return;
   // After a failed attempt the reason is only the kind of failure, which says less than its message did.
   const saysMore = type !== "failure" && type !== "broken";

@@ -18,9 +18,18 @@ export interface SubscriptionSet extends Waiting {
   close(): Promise<void>;
 }
 
+/** The part of a client's use that needs no calls. */
+export interface ListeningUse {
+  /** The number of connections that `db.listen()` maintains. Each has a heartbeat of its own. */
+  listens: number;
+}
+
 /** The owner of a listening connection: the process, or one request in Workers. */
 export interface ListeningScope extends SessionScope {
-  readonly client: SessionClient & { readonly suspension: { noteCall(): void } | undefined };
+  readonly client: SessionClient & {
+    readonly suspension: { noteCall(): void } | undefined;
+    readonly usage: ListeningUse | undefined;
+  };
   /** Absent: nothing listens. */
   subscriptions?: SubscriptionSet | undefined;
 }

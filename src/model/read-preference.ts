@@ -38,4 +38,9 @@ export interface ReadPreference {
   readonly latencyWindowMs: number;
   /** A replica with a larger measured lag serves no such read; `undefined`: any lag is accepted. */
   readonly maxLagMs: number | undefined;
+  /**
+   * Absent if a call or its session has asked for it. `client`: the client's default. A session reads from the primary
+   * without having asked while its bookmark is not known yet (`pinned`), or because it was given one (`bookmark`).
+   */
+  readonly source?: "client" | "pinned" | "bookmark";
 }

@@ -62,7 +62,7 @@ export function freshLoad(): Load {
     credit: 0,
     wroteAt: 0,
     acknowledgedAt: 0,
-    busySince: -Infinity,
+    busySince: Infinity,
     busyUntil: -Infinity,
     committedAt: undefined,
     reached: undefined,

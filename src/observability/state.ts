@@ -4,18 +4,16 @@
  * @module
  */
 
-import type { OptionError } from "../errors.ts";
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import type { CancelSet } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import type { Transfer } from "../model/transfer.ts";
-import type { Topology } from "../model/topology.ts";
 import type { Trace, TracedCall } from "../ports/trace.ts";
 import type { AlertSink, Observer } from "../ports/observer.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Plans } from "../statement/statement-cache.ts";
-import type { AlertingState } from "./alert-state.ts";
+import type { AlertQueues } from "./alert-queues.ts";
 import type { EventBus } from "./event-bus.ts";
 import type { AlertRule } from "./rules/alerts.ts";
 
@@ -58,20 +56,17 @@ export interface ObservabilityClient {
   /** The SQL dialect of all endpoints. */
   readonly dialect: Dialect;
   readonly bus: EventBus;
-  readonly alerting: AlertingState;
+  readonly alerting: AlertQueues;
   readonly plans: Plans;
-  topology: Topology;
   /**
    * The requests with calls under way, where a request can be cut off; `undefined`: the runtime
    * cuts off none.
    */
   readonly requestWatchdog: RequestWatchdog | undefined;
   /** The client was closed: no new call begins. */
-  closed: boolean;
-  /** With `deferUrlCheck`: why the client has been closed from the start. */
-  deferredError: (() => OptionError) | undefined;
+  readonly closed: boolean;
   /** The close timeout is over: what still waited was cancelled. */
-  over: boolean;
+  readonly over: boolean;
   /** The waits outside the pools, which closing cancels. */
   readonly cancels: CancelSet;
 }

@@ -77,9 +77,10 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const logQueries = read(given["logQueries"], readQueryLog);
   const tracer = read(given["tracer"], readTracer);
   const { rampMs, closeTimeoutMs, observer, pool, probe } = given;
+  const preference = read(given["readPreference"], readPreference) ??
+    { ...group("readPreference"), mode: "primary", tags: [] };
   const settings = {
-    readPreference: read(given["readPreference"], readPreference) ??
-      { ...group("readPreference"), mode: "primary", tags: [] },
+    readPreference: { ...preference, source: "client" },
     balance: read(given["balance"], readBalance) ?? DEFAULT_BALANCING,
     execution,
     maxConnectWaitMs: endpoints[0]?.connector?.maxConnectWaitMs ?? Infinity,

@@ -46,6 +46,29 @@ export abstract class LeaseHolder {
     return this.lease?.connection;
   }
 
+  /** A COMMIT or a ROLLBACK has failed, so the transaction may still be open on the connection. */
+  noteFailedEnd(): void {
+    this.isTainted = true;
+  }
+
+  /** A statement runs outside a transaction, where a view or a trigger may leave state that its text does not show. */
+  noteUnseenState(): void {
+    this.needsReset = true;
+  }
+
+  /** Leaves the session's state to the caller, so that no reset follows. Returns whether one was due. */
+  waiveReset(): boolean {
+    const { needsReset } = this;
+    this.needsReset = false;
+    return needsReset;
+  }
+
+  /** Closes the connection as a failed attempt does: statements may still run on it. */
+  abandon(): void {
+    if (this.lease) this.pool.destroy(this.lease, "abandoned");
+    this.lease = undefined;
+  }
+
   /** Whether the server session is known to belong to the connection. */
   protected get keepsSession(): boolean {
     return false;

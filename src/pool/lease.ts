@@ -13,7 +13,7 @@ import type { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
 
-/** A pooled connection and what the pool knows of it. Only the pool changes it. */
+/** A pooled connection and what the pool knows of it. Only the pool changes it, except for `server` and `onlyReads`. */
 export interface Lease {
   readonly connection: Connection;
   state: "idle" | "checking" | "inUse" | "gone";
@@ -106,6 +106,11 @@ export function heldBy(lease: Lease, holder: Waiter, now: number): Lease {
 /** A statement is about to be sent on the connection. */
 export function noteStatement(lease: Lease, clock: Clock): void {
   if (lease.isViaPooler && lease.connection.inTransaction !== true) lease.boundAt = clock.now();
+}
+
+/** The connection has answered a health check, which spares it the validation before its next use. */
+export function noteHealthCheck(lease: Lease, answeredAt: number): void {
+  lease.heardAt = answeredAt;
 }
 
 /** Why a connection that is returned is closed and not kept. */

@@ -78,10 +78,8 @@ export interface PoolCounts {
   } | undefined;
   /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
   wasReached: boolean;
-  /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
+  /** Whether the server has refused a connection as full since the last `takeFullReport`. */
   hasFullReport: boolean;
-  /** When a health check last found the server full. */
-  probeRefusedAt: number;
 }
 
 export function createCounts(now: number): PoolCounts {
@@ -94,7 +92,6 @@ export function createCounts(now: number): PoolCounts {
     connectMs: undefined,
     refusal: undefined,
     wasReached: false,
-    probeRefusedAt: -Infinity,
     isFull: false,
     fullPause: undefined,
     hasFullReport: false,
@@ -105,6 +102,18 @@ export function createCounts(now: number): PoolCounts {
 export function countWait(counts: PoolCounts, waitedMs: number, now: number): void {
   counts.waited++;
   note(counts.waits, waitedMs, now);
+}
+
+/** Records how long a successful connect took, also one that the pool did not make. */
+export function recordConnect(counts: PoolCounts, elapsedMs: number): void {
+  counts.connectMs = elapsedMs;
+}
+
+/** Whether the server has refused a connection as full since this was last asked. */
+export function takeFullReport(counts: PoolCounts): boolean {
+  const { hasFullReport } = counts;
+  counts.hasFullReport = false;
+  return hasFullReport;
 }
 
 const QUANTILES = [0.5, 0.99];

@@ -248,6 +248,15 @@ export class Pool implements PoolParts {
   }
 
   /**
+   * A connection from outside is about to be added or returned. Until the returned function is called it counts as
+   * connecting, so that no other one is opened for the first caller that waits.
+   */
+  expectConnection(): () => void {
+    this.permits.connecting++;
+    return () => this.permits.connecting--;
+  }
+
+  /**
    * Lends an idle connection for long, to something other than a call (such as a failover): it does
    * not count towards the limit until `takeBack` or `left`.
    */
@@ -270,6 +279,11 @@ export class Pool implements PoolParts {
   renew(lease: Lease): void {
     lease.generation = this.generation;
     lease.boundAt = this.clock.now();
+  }
+
+  /** A statement has taken an advisory lock on a session that a transaction pooler lends to other clients too. */
+  noteSharedLock(): void {
+    this.sharesLocks = true;
   }
 
   /** From now on idle connections do not keep the process alive. */
@@ -317,6 +331,17 @@ export class Pool implements PoolParts {
   rebuild(connector: Connector): void {
     this.clear("recovery");
     this.#factory.restart(connector);
+  }
+
+  /**
+   * A step of recovery: as `clear`, or with a connector as `rebuild`. A connection that comes back from its caller has
+   * answered, and stays: logins may be all that fails.
+   */
+  recover(connector?: Connector): void {
+    const present = [...this.leases].filter(({ generation }) => generation === this.generation);
+    if (connector) this.rebuild(connector);
+    else this.clear("recovery");
+    for (const lease of present) lease.generation = this.generation;
   }
 
   /**

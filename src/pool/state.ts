@@ -11,12 +11,10 @@ import type {
   ObservabilityEndpoint,
   ObservabilitySettings,
 } from "../observability/state.ts";
-import type { LastRoleReport } from "../model/topology.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "./pool.ts";
 import type { PoolLimits } from "./pool-limits.ts";
-import type { Replacement } from "./rules/replacement.ts";
 
 /** Keeps the platform awake until the work is done (Workers: `ctx.waitUntil`). */
 export type WaitUntil = (work: Promise<unknown>) => void;
@@ -44,15 +42,8 @@ export interface PoolClient extends ObservabilityClient {
 
 /** An endpoint, as far as this folder and those below know it. */
 export interface PoolEndpoint extends ObservabilityEndpoint {
-  /** Replaced when the client is rebuilt. */
-  connector: Connector;
+  readonly connector: Connector;
   readonly pool: Pool;
-  /** What `health/detect-pooler.ts` has proven, and with which connector. */
-  poolerTest: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
-  /** Its last report as the primary, and the last time at which its address led to no newer one. */
-  lastAsPrimary: LastRoleReport | undefined;
-  /** `undefined`: its server was never replaced as the primary. */
-  replacement: Replacement | undefined;
 }
 
 /**

@@ -16,7 +16,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { isPresumed } from "../topology/presumed-primary.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
 import { pickBest, rankFor } from "./ranking.ts";
-import { hasOpenedSince, noteChosen } from "../health/record-attempt.ts";
+import { hasOpenedSince, noteChosen, noteWanted } from "../health/record-attempt.ts";
 import { describeServer, RANK } from "../health/server-description.ts";
 
 /** Why no endpoint can take the call now. */
@@ -155,8 +155,7 @@ export function whyNoEndpoint(
   const members = tiers.flat();
   let soonest = Infinity;
   for (const endpoint of endpointsOf(client, members)) {
-    // A call needs it: a database that was left to sleep is probed again.
-    endpoint.wantedAt = now;
+    noteWanted(endpoint, now);
     soonest = Math.min(soonest, describeServer(client, endpoint, now).cooldownMs);
   }
   return { because: "circuits", members, retryAfterMs: soonest < Infinity ? soonest : undefined };

@@ -57,12 +57,12 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
 
 /** Whether a lone replica serves the call in the primary's place. Not if the call or its session asks for the primary. */
 export function takesLoneReplica(
-  { topology, settings }: RoutingClient,
+  { topology }: RoutingClient,
   { work, preference, bookmark, mayOnlyRead, now }: RoutingRequest,
 ): boolean {
   if (bookmark || !loneReplica(topology)) return false;
   const isForPrimary = preference.mode === "primary";
-  if (isForPrimary && preference !== settings.readPreference) return false;
+  if (isForPrimary && preference.source !== "client") return false;
   if (preference.maxLagMs !== undefined) return false;
   return work === "read" ? isForPrimary : mayOnlyRead === true && !isSwitchingOver(topology, now);
 }

@@ -44,9 +44,8 @@ export interface RoutingClient extends HealthClient {
   readonly settings: RoutingSettings;
   readonly draw: BalanceContext;
   routes: Routes | undefined;
-
   /** The running failover: its old primary is fenced, and calls that need a primary wait for its end. */
-  runningFailover: RunningFailover | undefined;
+  readonly runningFailover: RunningFailover | undefined;
 }
 
 /** The parts of a call's state that server selection uses. */

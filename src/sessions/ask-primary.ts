@@ -16,7 +16,9 @@ import {
   forgetCluster,
   hasNoPosition,
   isWriter,
+  recordNoPosition,
   recordPosition,
+  recordPrimaryPosition,
 } from "../topology/replication-positions.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
@@ -27,9 +29,7 @@ import { REPLACEMENT_CHECK_MS } from "../call/replaced-primary.ts";
 import { isCold } from "../pool/rules/permits.ts";
 import { describeNow } from "../health/server-description.ts";
 import { requestCheck, requestSuccessor } from "../health/probes/requests.ts";
-
-/** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
-const MAX_PASSED = 8;
+import { requestRoleCheck } from "../topology/role-check.ts";
 
 /**
  * Asks the primary for its position, at or after now. A question that is already running may have been answered before the
@@ -72,7 +72,7 @@ export function presumedPrimary(client: SessionClient): FailoverEndpoint | undef
 export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
   const endpoint = presumedPrimary(scope.client);
   if (endpoint?.connector.runsSteps !== true || endpoint.member.said) return true;
-  endpoint.roleCheck.isWanted = true;
+  requestRoleCheck(endpoint);
   const lease = await takeLease(scope, endpoint).catch(() => undefined);
   if (!lease) return false;
   scope.poolOf(endpoint).putBack(lease, scope.runtime.clock.now());
@@ -104,7 +104,7 @@ async function ask(scope: SessionScope): Promise<PositionAnswer> {
       pool.release(lease, true, clock.now());
       if (place) return notePrimary(scope, endpoint, lease, place);
     }
-    endpoint.reportsNoPosition = endpoint.member.role;
+    recordNoPosition(endpoint);
     return "untold";
   } catch {
     // This failure does not count against the endpoint: its calls and probes decide whether it is alive.
@@ -138,28 +138,9 @@ export function notePrimary(
   if (isSetBack) scope.keep(requestCheck(scope, endpoint));
   if (!isKnown || isSetBack) forgetCluster(client);
   recordPosition(client, endpoint, lease, place);
-  recordPrimary(client, place);
-  return place;
-}
-
-function recordPrimary(client: SessionClient, place: ReplicationPosition): void {
-  const { history } = client.replicationPositions;
-  const { system, timeline, position, timelineSince = Infinity } = place;
-  const before = history.primary?.timeline === timeline ? history.primary : undefined;
-  history.system = system;
-  history.timeline = timeline;
-  history.primary = {
-    ...place,
-    timelineSince: Math.min(timelineSince, before?.timelineSince ?? Infinity),
-  };
-  if (!before) history.passed = [];
-  const at = client.runtime.clock.now();
-  const last = history.passed.at(-1);
-  const apartMs = 2 * client.settings.session.pinAfterWriteMs / MAX_PASSED;
-  if (!last || (position > last.position && at - last.at >= apartMs)) {
-    history.passed = [...history.passed.slice(1 - MAX_PASSED), { position, at }];
-  }
+  recordPrimaryPosition(client, place, 2 * client.settings.session.pinAfterWriteMs);
   learnTimelines(client);
+  return place;
 }
 
 /**

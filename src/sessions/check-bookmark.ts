@@ -52,7 +52,7 @@ export function isUndecided(scope: SessionScope, bookmark: Bookmark): boolean {
  */
 export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
   if (isCurrent(scope, bookmark)) return true;
-  await scope.client.awaitSharedState?.(scope);
+  await scope.client.hooks.awaitSharedState?.(scope);
   const isReachable = await logInToPrimary(scope);
   if (isCurrent(scope, bookmark)) return true;
   // Another process may have seen an upgrade or a failover first.
@@ -69,7 +69,7 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
       await Promise.race(probes.values());
     }
     // A distant store may know that the newer primary is only restarting.
-    if (isUndecided(scope, bookmark)) await scope.client.awaitSharedState?.(scope, "record");
+    if (isUndecided(scope, bookmark)) await scope.client.hooks.awaitSharedState?.(scope, "record");
     told = await askPrimary(scope);
   }
   const refusal = whyInvalid(scope, bookmark);

@@ -27,6 +27,7 @@ import {
   mayHaveReplayed,
   primaryTimeline,
   recordMissedBookmark,
+  recordNoPosition,
   recordPosition,
 } from "../topology/replication-positions.ts";
 import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
@@ -199,11 +200,11 @@ function checkOf(
     decline: () => behind(endpoint),
     judge: (told) => {
       if (!told) {
-        endpoint.reportsNoPosition = endpoint.member.role;
+        recordNoPosition(endpoint);
         return behind(endpoint);
       }
       if (bookmark.check && isWriter(endpoint.member)) {
-        const isValid = notePrimary(scope, endpoint, lease, told) === told &&
+        const isValid = notePrimary(scope, endpoint, lease, told) !== "noPrimary" &&
           isCurrent(scope, bookmark);
         return isValid ? undefined : behind(endpoint);
       }

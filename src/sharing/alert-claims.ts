@@ -6,7 +6,7 @@
  */
 
 import { type SentAlert, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
-import type { Recipient, SharedAlert } from "../observability/alert-state.ts";
+import type { Recipient, SharedAlert } from "../observability/alert-queues.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
 import { SAME_INCIDENT_MS } from "./rules/alert-claim.ts";
 import { digest } from "../model/digest.ts";

@@ -5,26 +5,26 @@
  * @module
  */
 
-import { applyLag, forgetIfOld } from "./shared-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { isBarred } from "../model/role-event.ts";
 import { adopt, validMs } from "./rules/adopt.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
-import { isOver } from "../health/rules/slow-start.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
-import { isProber } from "./monitor-lease.ts";
+import { findingsValidMs, isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
 import { probeSoon } from "../health/probes/monitor.ts";
 import { entryOf, isFresh } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
-import { answeredAt } from "../topology/split-brain.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { hasOthers } from "../health/hosts.ts";
 import { openChange } from "./rules/changes.ts";
+import { applyStoredLag, expireLag } from "../health/stored-lag.ts";
+import { joinSlowStart } from "../health/slow-start.ts";
 
 /** Applies a snapshot. The events that this causes are not reported to the store again. */
 export function applySnapshot(
@@ -40,14 +40,14 @@ export function applySnapshot(
       if (!endpoint) continue;
       endpoint.shared.changes = entry.changes ?? [];
       const open = openChange(endpoint.shared.changes);
-      endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
+      endpoint.shared.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
       endpoint.shared.calledAt = entry.calledAt ?? -Infinity;
       applyRemoval(client, endpoint, entry);
-      applyLag(client, endpoint, entry);
-      forgetIfOld(client, sharedState, endpoint);
+      if (entry.lag) applyStoredLag(client, endpoint, entry.lag);
+      expireLag(endpoint, client.runtime.clock.now(), findingsValidMs(client, sharedState));
       applyCircuit(client, endpoint, entry, cached);
       const since = entry.suspectSince;
-      endpoint.suspicion = since === undefined
+      endpoint.shared.suspicion = since === undefined
         ? undefined
         : { since, until: cached.takenAt + validMs(cached.nextSyncMs) };
       const isUnchecked = since !== undefined &&
@@ -56,13 +56,13 @@ export function applySnapshot(
       probeSoon(client, endpoint);
       // A caller elsewhere has waited long enough: the check whether the endpoint is alive starts at
       // once.
-      client.failoverMemory.slowPrimaryWatch?.begin(endpoint, client.scope);
+      client.hooks.onSlowPrimary?.(endpoint, client.scope);
     }
   } finally {
     sharedState.isApplying = false;
   }
   // The record may lack what this client has decided.
-  client.afterTopologyChange?.();
+  client.hooks.afterTopologyChange?.();
 }
 
 /** Applies the last snapshot to an endpoint that was added after it. */
@@ -123,7 +123,7 @@ function applyCircuit(
     moveCircuit(client, endpoint, event, because);
   } else if (event?.type === "isolate" || event?.type === "release") {
     // An operator may have isolated the endpoint in this process as well.
-    if (event.type === "isolate" || !endpoint.shared.isIsolatedHere) {
+    if (event.type === "isolate" || !endpoint.isIsolatedHere) {
       moveCircuit(client, endpoint, event, "by hand, for all");
     }
   } else if (event !== undefined) {
@@ -133,14 +133,7 @@ function applyCircuit(
     }
     moveCircuit(client, endpoint, event, "other processes found it healthy again");
   }
-  // Slow start of all processes together: each sends the same share of its load, and the shares add
-  // up to that of the whole.
-  if (!ramp || isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
-  const isNew = !endpoint.ramp;
-  endpoint.ramp = ramp;
-  if (isNew) {
-    client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: ramp.overMs });
-  }
+  if (ramp) joinSlowStart(client, endpoint, ramp, now);
 }
 
 /**

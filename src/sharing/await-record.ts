@@ -6,7 +6,6 @@
  * @module
  */
 
-import { throwIfEnded } from "../call/prepare-operation.ts";
 import type { MissingFacts } from "../call/state.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -16,6 +15,7 @@ import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
 import { POLL_MS, throwAtDeadline } from "./cold-start.ts";
 import { awaitsRecord } from "./shared-state.ts";
 import type { SharingOperation } from "./state.ts";
+import { awaitStore } from "./await-store.ts";
 
 /** For a call whose endpoint was selected. It logs in meanwhile, and selects again afterwards. */
 export function missingRecord(
@@ -31,18 +31,11 @@ export function missingRecord(
   for (const rival of rivals) {
     if (!rival.member.absence) scope.keep(requestCheck(scope, rival));
   }
-  const missing: MissingFacts = {
-    lacks: "sharedState",
-    limitMs: POLL_MS,
-    review(end) {
-      throwIfEnded(operation, end, "while the call waited for the store");
-      throwAtDeadline(operation);
-      const isOpen = awaitsRecord(scope.client, operation.now) &&
-        possiblePrimaries(endpoint, operation).length > 0;
-      return isOpen ? missing : undefined;
-    },
-  };
-  return missing;
+  return awaitStore(operation, POLL_MS, () => {
+    throwAtDeadline(operation);
+    return awaitsRecord(scope.client, operation.now) &&
+      possiblePrimaries(endpoint, operation).length > 0;
+  });
 }
 
 /** A server that is listed as a replica may have shown at the login that it is a primary. */

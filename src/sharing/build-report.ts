@@ -15,9 +15,9 @@ import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reas
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
 import { callReportOf } from "./shared-calls.ts";
 import { lagReportOf } from "./shared-lag.ts";
-import { drawReporter, isSteady } from "./shared-state.ts";
+import { isSteady, reporterOf } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
-import { answeredAt } from "../topology/split-brain.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
 import { writeCountsOf } from "../topology/rules/stand-in.ts";
 import { proposedDecisions } from "./decisions.ts";
@@ -38,7 +38,7 @@ const SILENT_MS = 2_000;
 
 /** Builds the next report. */
 export function buildReport(client: SharingClient, sharedState: SharedState, now: number): Report {
-  sharedState.reporter ||= drawReporter(client);
+  const reporter = reporterOf(client, sharedState);
   const decisions = proposedDecisions(client, sharedState);
   const proposal = {
     after: sharedState.decisionNumber,
@@ -46,7 +46,7 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
   };
   return {
     v: SHARED_STATE_FORMAT,
-    reporter: sharedState.reporter,
+    reporter,
     seq: sharedState.counts.syncs,
     sinceMs: sharedState.isCounted ? Math.max(1, now - sharedState.answeredAt) : 0,
     ...(!isSteady(sharedState) && { occasional: true }),

@@ -13,10 +13,11 @@ import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { Member } from "../model/topology.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
-import { requestProbe } from "../health/probes/monitor.ts";
+import { requestOwnProbe, requestProbe } from "../health/probes/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { isUnasked } from "../topology/first-round.ts";
+import { doubtRole, endRoleDoubt, noteStoredRole } from "../topology/role-check.ts";
 
 /**
  * A claim that was checked and refuted is not checked again for this time. Otherwise one process
@@ -50,7 +51,12 @@ export function applyRoles(
     return member?.endpoint.access !== "readOnly";
   });
   const primaries = latestPrimaries(reported);
-  for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
+  for (const { id, role, phase, openedAt, follows } of cached.endpoints) {
+    const endpoint = client.endpoints.get(id);
+    if (!endpoint) continue;
+    const downAt = phase === "open" ? openedAt : -Infinity;
+    noteStoredRole(endpoint, { role, isLatestPrimary: primaries.includes(id), downAt, follows });
+  }
   // A promotion may not be recorded yet, and earlier releases record none.
   const { decision } = client.topology;
   const isUndecided = !decision ||
@@ -82,11 +88,11 @@ function noteOutdated(
   const { decision } = client.topology;
   if (endpoint.member.role === "outdated" && !decision) return;
   const { member } = endpoint;
-  const isNew = !endpoint.mayBeOutdated;
-  endpoint.mayBeOutdated = outdated === true || isFormerPrimary(member, role) ||
-    isBarred(member.role);
+  const isDoubted = outdated === true || isFormerPrimary(member, role) || isBarred(member.role);
+  if (!isDoubted) return endRoleDoubt(endpoint);
+  const isNews = doubtRole(endpoint);
   // An endpoint that does not answer is left to the store's trials.
-  if (isNew && endpoint.mayBeOutdated && phase === "closed" && suspectSince === undefined) {
+  if (isNews && phase === "closed" && suspectSince === undefined) {
     probeWithPrimary(client, endpoint);
   }
 }
@@ -103,27 +109,6 @@ function probeWithPrimary(client: SharingClient, endpoint: SharingEndpoint): voi
     if (one === endpoint || (one.member.role === "primary" && isUnasked(one))) {
       requestProbe(client, one);
     }
-  }
-}
-
-/** What others found confirms a primary, or puts it in doubt, by its age (`topology/rules/confirmation.ts`). */
-function noteStoredRole(
-  { endpoints }: SharingClient,
-  { id, role, phase, openedAt, follows }: CachedEndpoint,
-  primaries: readonly string[],
-): void {
-  const endpoint = endpoints.get(id);
-  if (!endpoint) return;
-  endpoint.follows = follows;
-  const { roleCheck, member: { said: lastReport } } = endpoint;
-  roleCheck.storedAt = Math.max(
-    role?.role === "replica" ? role.at : -Infinity,
-    phase === "open" ? openedAt : -Infinity,
-  );
-  // It outlasts the snapshot: this client's own report of an old primary would displace it there.
-  if (role?.role !== "primary") roleCheck.storedTimeline = undefined;
-  else if (primaries.includes(id) && role.at > (lastReport?.at ?? -Infinity)) {
-    roleCheck.storedTimeline = role.generation;
   }
 }
 
@@ -188,6 +173,5 @@ function checkClaim(
   const { rejectedClaim } = endpoint.shared;
   if (rejectedClaim?.claim === claim && now - rejectedClaim.at < REFUTED_MS) return;
   endpoint.shared.rejectedClaim = { claim, at: now };
-  endpoint.shared.needsProbe = true;
-  requestProbe(client, endpoint);
+  requestOwnProbe(client, endpoint);
 }

@@ -41,7 +41,7 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
 export function endTrial(
   { runtime, settings }: SharingClient,
   sharedState: SharedState,
-  { id, shared, lastError, downSince }: SharingEndpoint,
+  { id, shared, lastError }: SharingEndpoint,
   passed: boolean,
 ): void {
   if (!shared.granted?.isRunning) return;
@@ -51,7 +51,7 @@ export function endTrial(
   const entry = entryOf(sharedState, id);
   const ageMs = now - (entry?.suspectSince ?? entry?.openedAt ?? now);
   // In a long outage that it knows of, the store expects a failure.
-  const isKnown = downSince !== undefined || entry?.phase !== "closed";
+  const isKnown = shared.downSince !== undefined || entry?.phase !== "closed";
   if (!passed && isKnown && agedPauseMs(ageMs, settings.sharing.rules) > 0) return;
   shared.trial = { token: shared.granted.token, passed };
   sharedState.hasNews = true;

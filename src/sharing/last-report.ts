@@ -14,7 +14,7 @@ import { isUnconfirmedStop } from "./shared-lag.ts";
 import { sync } from "./sync.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
-import { allDelivered } from "../observability/alert-state.ts";
+import { allDelivered } from "../observability/alert-queues.ts";
 import { settlesDoubt } from "../topology/doubted-database.ts";
 import { hasDoubtedRole } from "../topology/presumed-primary.ts";
 
@@ -66,7 +66,8 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
 
 /** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */
 function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolean {
-  const { shared, health, failed, suspicion, member, lastToldRole = member.role } = endpoint;
+  const { shared, shared: { suspicion }, health, failed, member, lastToldRole = member.role } =
+    endpoint;
   if (shared.granted?.isRunning) return true;
   const isUnsuspected = health.state === "alive" && !suspicion &&
     !shared.adopted;

@@ -27,7 +27,7 @@ export function isProber({ runtime, sharedState }: SharingClient): boolean {
 /** Whether another process probes this endpoint, and its findings arrive here. */
 export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEndpoint): boolean {
   const { sharedState } = client;
-  if (!sharedState || endpoint.shared.needsProbe) return false;
+  if (!sharedState || endpoint.probes.isContradicted) return false;
   const now = client.runtime.clock.now();
   const { circuit, shared: { adopted } } = endpoint;
   // An endpoint that is out in every process is probed by the one that was granted the trial.

@@ -73,7 +73,7 @@ export async function isolateEverywhere(
     );
   }
   for (const host of hosts) {
-    if (type === "release" && host.shared.isIsolatedHere) isolate(client, host, type);
+    if (type === "release" && host.isIsolatedHere) isolate(client, host, type);
   }
   return { reach: "all" };
 }

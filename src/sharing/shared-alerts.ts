@@ -45,7 +45,7 @@ export function outageAlerts(client: SharingClient): readonly RecordedAlert[] {
     if (rule.when !== "above" || Math.floor(rule.threshold) !== 0) return [];
     if (rule.of === "missingPrimaries") {
       // Of several that may be the primary, all have to be down.
-      const one = primaries.find(({ downSince }) => downSince === undefined) ?? primaries[0];
+      const one = primaries.find(({ shared }) => shared.downSince === undefined) ?? primaries[0];
       return (one && alertFor(client, rule, successorOf(one, all) ?? one, true)) ?? [];
     }
     if (rule.of !== "replicaDown") return [];

@@ -71,16 +71,13 @@ export function createEndpointSharedState(): EndpointSharedState {
   return {
     changes: [],
     failingSince: -Infinity,
-    lagAt: -Infinity,
-    ownLag: false,
     failedAt: -Infinity,
-    probedAt: -Infinity,
     calledAt: -Infinity,
+    downSince: undefined,
+    suspicion: undefined,
     followedAt: -Infinity,
     slowProbeAt: -Infinity,
-    needsProbe: false,
     removedForAll: false,
-    isIsolatedHere: false,
     adopted: undefined,
     granted: undefined,
     trial: undefined,
@@ -126,6 +123,11 @@ export function drawReporter(client: SharingClient): string {
   const part = (): string =>
     Math.floor(client.runtime.random() * 36 ** 5).toString(36).padStart(5, "0");
   return part() + part();
+}
+
+/** The name under which this process reports and holds leases. It is drawn when it is first needed. */
+export function reporterOf(client: SharingClient, sharedState: SharedState): string {
+  return sharedState.reporter ||= drawReporter(client);
 }
 
 /**

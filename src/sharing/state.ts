@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { CallClient, CallScope, CallSettings, Operation } from "../call/state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
+import type { CallClient, CallHooks, CallScope, CallSettings, Operation } from "../call/state.ts";
+import type { HealthEndpoint, StoredFindings } from "../health/state.ts";
 import type { ClusterRules } from "../model/cluster-rules.ts";
 import type { Snapshot, StateChange } from "../model/shared-state.ts";
 import type { Timer } from "../ports/runtime.ts";
@@ -13,6 +13,7 @@ import type { Store } from "../ports/store.ts";
 import type { Circuit } from "../health/rules/circuit-breaker.ts";
 import type { AdoptedState } from "./rules/adopt.ts";
 import type { CachedSnapshot } from "./rules/merge.ts";
+import type { AlertQueues } from "../observability/alert-queues.ts";
 
 /** The store, and how it is used. */
 export interface StoreSettings {
@@ -32,6 +33,18 @@ export interface SharingSettings extends CallSettings {
   readonly sharing: StoreSettings;
 }
 
+/** The hooks of this folder and those below. Through some, others use it without bringing it into a bundle that has no store. */
+export interface SharingHooks extends CallHooks {
+  /** Writes the warnings that have waited for a sync. */
+  checkFaults?(): void;
+  /** A snapshot has been applied. */
+  afterSnapshot?(): void;
+  /** Syncs for an operator: ahead of the schedule if `isUrgent`. Never rejects. */
+  refreshSharedState?(scope: SharingScope, isUrgent: boolean): Promise<void>;
+  /** Work to be done once the background work of a request is over. Never rejects. */
+  afterRequest?(scope: SharingScope): Promise<void>;
+}
+
 /** A client, as far as this folder and those below know it. */
 export interface SharingClient extends CallClient {
   readonly settings: SharingSettings;
@@ -39,19 +52,14 @@ export interface SharingClient extends CallClient {
   readonly scope: SharingScope;
   /** The shared state; `undefined`: there is no store. */
   readonly sharedState: SharedState | undefined;
-  /** Writes the warnings that have waited for a sync. */
-  checkFaults: (() => void) | undefined;
-  /** Called when a snapshot has been applied. */
-  afterSnapshot: (() => void) | undefined;
-  /** Syncs for an operator: ahead of the schedule if `isUrgent`. Never rejects. */
-  refreshSharedState?(scope: SharingScope, isUrgent: boolean): Promise<void>;
-  /** Work to be done once the background work of a request is over. Never rejects. */
-  afterRequest?(scope: SharingScope): Promise<void>;
-  /**
-   * Whether the background tasks run. The first call starts them, because global scope must start
-   * no timer.
-   */
-  hasBackgroundTasks: boolean;
+  readonly hooks: SharingHooks;
+  readonly alerting: AlertClaims;
+}
+
+/** The alerts that this client claims in the store. */
+export interface AlertClaims extends AlertQueues {
+  /** Its last claim under each key. A snapshot that still lacks it must not repeat it. */
+  readonly claimed: Map<string, { readonly after: number; readonly at: number }>;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -68,6 +76,7 @@ export interface SharingScope extends CallScope {
 /** A call under way, as far as this folder and those below know it. */
 export interface SharingOperation extends Operation {
   readonly scope: SharingScope;
+  readonly endpoint: SharingEndpoint | undefined;
 }
 
 /** Plain data, except for the store and a timer. */
@@ -145,7 +154,7 @@ export interface ShareCounts {
 }
 
 /** The part that belongs to one endpoint. */
-export interface EndpointSharedState {
+export interface EndpointSharedState extends StoredFindings {
   /** The recorded changes, with their ages in the last snapshot. */
   changes: readonly StateChange[];
   /** What the last snapshot led to here. */
@@ -158,26 +167,17 @@ export interface EndpointSharedState {
   trial: { readonly token: number; readonly passed: boolean } | undefined;
   /** When the role was reported by others. Such a role is not reported again. */
   roleAt: number | undefined;
-  /** When the replication lag was measured, here or elsewhere. */
-  lagAt: number;
-  /** Whether the lag was measured here. */
-  ownLag: boolean;
   /** When the endpoint last failed by the evidence of this process. */
   failedAt: number;
-  /** When the endpoint last answered a probe. */
-  probedAt: number;
-  /** Of a database that scales to zero: the last call that the store has recorded, of any process. */
   calledAt: number;
+  downSince: number | undefined;
+  suspicion: StoredFindings["suspicion"];
   /** When a call to it last led to a report or a check (`shared-calls.ts`). */
   followedAt: number;
   /** When a probe was found to take too long. */
   slowProbeAt: number;
-  /** Others report something else than the endpoint said here: it has to be probed. */
-  needsProbe: boolean;
   /** The last claim that was checked, and when. */
   rejectedClaim: { readonly claim: string; readonly at: number } | undefined;
   /** A command removed the endpoint in all processes. */
   removedForAll: boolean;
-  /** An operator isolated the endpoint in this process. A release elsewhere does not end that. */
-  isIsolatedHere: boolean;
 }

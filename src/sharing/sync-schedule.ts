@@ -19,16 +19,22 @@ import {
   isSyncDue,
   isSyncing,
 } from "./shared-state.ts";
-import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
+import type {
+  SharedState,
+  SharingClient,
+  SharingEndpoint,
+  SharingHooks,
+  SharingScope,
+} from "./state.ts";
 import { followCalls } from "./shared-calls.ts";
 import { hasLagNews, isUnconfirmedStop, measureAndReport, reportLagNews } from "./shared-lag.ts";
 import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { allDelivered, isDelivering } from "../observability/alert-state.ts";
+import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { hasDoubtedRole } from "../topology/presumed-primary.ts";
+import { answeredCallAt } from "../topology/last-answer.ts";
 
 /** The pause before the next check if a sync is due while another one is under way. */
 const LEAST_PAUSE_MS = 1;
@@ -44,24 +50,8 @@ const WATCHED_GAP_MS = 2_000;
 /** The longest pause of a client without calls, in intervals: ten minutes by default (our choice). */
 const MAX_IDLE_INTERVALS = 60;
 
-/**
- * Subscribes to the events that other processes have to know of, and starts the timer for syncs.
- */
+/** Subscribes to the events that other processes have to know of, and starts the timer for syncs. */
 export function startSharing(client: SharingClient, sharedState: SharedState): void {
-  // Most findings come after the call is over: from a probe that runs beside it.
-  client.afterRequest = syncIfUrgent;
-  client.refreshSharedState = (scope, isUrgent) => refresh(scope, sharedState, isUrgent);
-  client.sharedMonitoring = {
-    isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
-    checksForAll: () => isProber(client),
-    isLoading: () => isLoading(client, sharedState, client.runtime.clock.now()),
-    waitMs: () => coldStartWaitMs(client),
-    onLagMeasured(endpoint: SharingEndpoint) {
-      if (!hasLagNews(sharedState, endpoint)) return;
-      client.checkFaults?.();
-      syncSoon(client, sharedState);
-    },
-  };
   const hurry = (): void => {
     if (!sharedState.isApplying) syncSoon(client, sharedState);
   };
@@ -77,38 +67,56 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     hurry();
   });
   client.bus.on("role", hurry);
-  client.afterTopologyChange = () => {
-    if (!sharedState.isApplying && noteProposal(client, sharedState)) hurry();
-  };
   client.bus.on("health", ({ endpoint: id, from }) => {
     const endpoint = client.endpoints.get(id);
     if (!endpoint || from !== "alive") return;
     endpoint.shared.failingSince = client.runtime.clock.now();
-    if (!endpoint.suspicion && !endpoint.shared.adopted) hurry();
+    if (!endpoint.shared.suspicion && !endpoint.shared.adopted) hurry();
   });
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
     if (ok && !endpoint?.member.said && hasDoubtedRole(client)) hurry();
     if (!ok || !endpoint || endpoint.shared.granted?.isRunning) return;
     if (
-      endpoint.suspicion ||
-      endpoint.shared.probedAt < (endpoint.downSince ?? -Infinity)
+      endpoint.shared.suspicion ||
+      endpoint.probes.answeredAt < (endpoint.shared.downSince ?? -Infinity)
     ) hurry();
   });
-  // A server that hangs closes no connection. The coordinator, which may have to replace that
-  // server, would not notice it without this report.
-  if (!client.runtime.persistentIO) {
-    client.failoverMemory.slowPrimaryWatch = {
-      // A store that probes by itself then does so now, before this process is sure.
-      begin(endpoint: SharingEndpoint, scope: SharingScope) {
-        if (sharedState.cached?.probes !== true) return;
-        endpoint.shared.slowProbeAt = client.runtime.clock.now();
-        syncSoon(client, sharedState);
-        scope.keep(syncIfUrgent(scope));
-      },
-    };
-  }
   if (client.runtime.background) schedule(client, sharedState);
+}
+
+/** The hooks by which health checks, requests and operators use the store once sharing has started. */
+export function syncHooks(client: SharingClient, sharedState: SharedState): Partial<SharingHooks> {
+  // A server that hangs closes no connection, so the coordinator, which may have to replace it, needs this report. It then
+  // probes at once, before this process is sure.
+  const onSlowPrimary = (endpoint: SharingEndpoint, scope: SharingScope): void => {
+    if (sharedState.cached?.probes !== true) return;
+    endpoint.shared.slowProbeAt = client.runtime.clock.now();
+    syncSoon(client, sharedState);
+    scope.keep(syncIfUrgent(scope));
+  };
+  return {
+    // Most findings come after the call is over: from a probe that runs beside it.
+    afterRequest: syncIfUrgent,
+    refreshSharedState: (scope, isUrgent) => refresh(scope, sharedState, isUrgent),
+    afterTopologyChange() {
+      if (!sharedState.isApplying && noteProposal(client, sharedState)) {
+        syncSoon(client, sharedState);
+      }
+    },
+    sharedMonitoring: {
+      isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
+      checksForAll: () => isProber(client),
+      isLoading: () => isLoading(client, sharedState, client.runtime.clock.now()),
+      waitMs: () => coldStartWaitMs(client),
+      onLagMeasured(endpoint: SharingEndpoint) {
+        if (!hasLagNews(sharedState, endpoint)) return;
+        client.hooks.checkFaults?.();
+        syncSoon(client, sharedState);
+      },
+    },
+    ...(!client.runtime.persistentIO && { onSlowPrimary }),
+  };
 }
 
 /** Brings the next sync forward, because there is something new to report. */
@@ -120,7 +128,7 @@ export function syncSoon(client: SharingClient, sharedState: SharedState): void 
   if (!client.runtime.background) {
     // This includes a report that is long overdue: no timer has sent it.
     if (client.runtime.persistentIO) void syncIfUrgent(client.scope);
-  } else if (client.hasBackgroundTasks) schedule(client, sharedState);
+  } else if (client.usage) schedule(client, sharedState);
 }
 
 /** Sends an urgent report if it is due soon. A sync that is under way is followed by it anyway. Never rejects. */
@@ -135,16 +143,16 @@ async function syncIfUrgent(scope: SharingScope): Promise<void> {
 }
 
 /** Syncs along with a call if a sync is due. Costs a few comparisons if none is. */
-export function syncWithCall(scope: SharingScope, now: number, answeredBy?: HealthEndpoint): void {
+export function syncWithCall(scope: SharingScope, now: number, answeredBy?: SharingEndpoint): void {
   const { client } = scope;
   const { sharedState } = client;
   if (!sharedState) return;
   sharedState.calledAt = now;
   // The evidence of an outage may expire before its end is recorded. Then the first answer is news.
-  const since = answeredBy?.suspicion?.since ??
-    (answeredBy?.answered === 1 ? answeredBy.downSince : undefined);
-  if (since !== undefined && answeredBy && answeredBy.answeredAt > since) {
-    answeredBy.suspicion = undefined;
+  const since = answeredBy?.shared.suspicion?.since ??
+    (answeredBy?.answered === 1 ? answeredBy.shared.downSince : undefined);
+  if (since !== undefined && answeredBy && answeredCallAt(answeredBy) > since) {
+    answeredBy.shared.suspicion = undefined;
     syncSoon(client, sharedState);
   }
   if (answeredBy && isFirstAnswer(sharedState, answeredBy)) syncSoon(client, sharedState);

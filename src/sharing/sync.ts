@@ -22,7 +22,7 @@ import { applySnapshot } from "./apply-shared-state.ts";
 import { forgetOldLag } from "./shared-lag.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { answeredAt } from "../topology/split-brain.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 import { hasRecordedAnswer, isFresh, noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
@@ -88,7 +88,7 @@ async function exchangeState(client: SharingClient, sharedState: SharedState): P
     if (read && !sharedState.isStoreLost) receiveSnapshot(client, sharedState, read);
   } finally {
     if (sharedState.syncingSince === startedAt) sharedState.syncingSince = undefined;
-    client.checkFaults?.();
+    client.hooks.checkFaults?.();
   }
 }
 
@@ -111,9 +111,9 @@ export function newsDueAt(
   { dueAt, cached, syncedAt, counts }: SharedState,
 ): number {
   const now = client.runtime.clock.now();
-  const isOnlyWitness = [...client.endpoints.values()].some(({ shared, health, suspicion }) =>
+  const isOnlyWitness = [...client.endpoints.values()].some(({ shared, health }) =>
     shared.trial !== undefined ||
-    (counts.syncs <= 1 && (health.state === "alive") === (suspicion !== undefined))
+    (counts.syncs <= 1 && (health.state === "alive") === (shared.suspicion !== undefined))
   );
   return isOnlyWitness ? now : urgentSyncAt(dueAt, cached, { now, lastAt: syncedAt });
 }
@@ -182,7 +182,7 @@ export function receiveSnapshot(
   sharedState.cached = merge(before, snapshot, client.runtime.clock.now());
   if (sharedState.cached !== before) applySnapshot(client, sharedState, sharedState.cached);
   else forgetOldLag(client, sharedState);
-  client.afterSnapshot?.();
+  client.hooks.afterSnapshot?.();
 }
 
 function succeed(client: SharingClient, sharedState: SharedState, startedAt: number): void {
@@ -231,7 +231,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
  */
 function dropReportedStates(client: SharingClient): void {
   for (const endpoint of client.endpoints.values()) {
-    endpoint.downSince = undefined;
+    endpoint.shared.downSince = undefined;
     endpoint.shared.changes = [];
     const { adopted } = endpoint.shared;
     if (!adopted || adopted.kind === "isolated") continue;

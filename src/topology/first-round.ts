@@ -5,60 +5,15 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
-import { answerBy, isFollowedBy, type ProbeStage } from "./rules/confirmation.ts";
+import { answerBy, isFollowedBy } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
 import { CONFIRMED_MS } from "./rules/primary-contest.ts";
-import { LOOK_MS, SILENCE_MS } from "./rules/silence-limits.ts";
+import { SILENCE_MS, SILENCE_POLL_MS } from "./rules/silence-limits.ts";
+import { awaitAnswers } from "./role-check.ts";
 
 /** The endpoints whose probes are under way. */
 type Probes = ReadonlyMap<TopologyEndpoint, unknown>;
-
-/** Notes how far the endpoint's probe has come. */
-export function noteStage(
-  { runtime }: TopologyClient,
-  { roleCheck }: TopologyEndpoint,
-  stage: ProbeStage,
-): void {
-  roleCheck.stage = stage;
-  roleCheck.stageAt = runtime.clock.now();
-}
-
-/**
- * Waits for answers to probes. If the timer fires late because this thread was busy, the probes'
- * deadlines move by that delay, so that it does not count as a server's silence.
- */
-export async function awaitAnswers(
-  scope: TopologyScope,
-  limitMs: number,
-  answers: Promise<unknown>,
-): Promise<void> {
-  const { clock } = scope.runtime;
-  const dueAt = clock.now() + limitMs;
-  await wait(scope, undefined, limitMs, answers);
-  const now = clock.now();
-  if (now - dueAt < LOOK_MS) return;
-  for (const { roleCheck } of scope.client.endpoints.values()) {
-    roleCheck.stageAt = Math.min(now, roleCheck.stageAt + now - dueAt);
-  }
-}
-
-/**
- * The steps of a connect that succeed even if the server is frozen: the client asks for a socket,
- * and the server's kernel accepts the connection.
- */
-const SOCKET_STEPS = 2;
-
-/** Tracks the stages of a probe's login. Returns the callback for `ConnectOptions.onProgress`. */
-export function followLogin(client: TopologyClient, endpoint: TopologyEndpoint): () => void {
-  let steps = 0;
-  noteStage(client, endpoint, "loggingIn");
-  return () => {
-    steps++;
-    noteStage(client, endpoint, steps > SOCKET_STEPS ? "answering" : "connecting");
-  };
-}
 
 /** Whether the report would make the endpoint the first primary, and others may contest that. */
 export function isEarlyClaim(
@@ -108,7 +63,7 @@ export async function holdClaim(
   // If all other endpoints stream from the claimant, the round waits only for nearby servers.
   const isFollowed = isFollowedBy(client.endpoints.size - 1, report);
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
-    await awaitAnswers(scope, isFollowed ? SILENCE_MS.nearby : LOOK_MS, woken);
+    await awaitAnswers(scope, isFollowed ? SILENCE_MS.nearby : SILENCE_POLL_MS, woken);
     if (isFollowed && round.claims.size === 1) break;
   }
   // A closed request withdraws its own claim, and leaves the round open for other requests.

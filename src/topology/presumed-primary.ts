@@ -57,6 +57,18 @@ export function isPresumed({ presumption, member }: TopologyEndpoint): boolean {
   return presumption !== undefined && member.role === "primary" && member.confirmedAt === undefined;
 }
 
+/** A call's own request has not shown that the endpoint is the primary, so later calls have it probed first. */
+export function notePresumptionUnconfirmed(endpoint: TopologyEndpoint): void {
+  endpoint.presumption = "askFirst";
+}
+
+/** Gives up a presumption that could not be checked, or that leaves a call without an endpoint. Returns whether there was one. */
+export function withdrawPresumption(client: TopologyClient): boolean {
+  const id = [...client.endpoints.values()].find(isPresumed)?.id;
+  if (id !== undefined) updateTopology(client, { type: "hinted", id, role: "unknown" });
+  return id !== undefined;
+}
+
 /**
  * An endpoint that is listed before the claimant, and has to be probed before the claim counts. A
  * later URL may lead to another branch of the database, which is a primary too.

@@ -26,6 +26,9 @@ import { MAX_SERVERS } from "./rules/trend.ts";
 /** The most failovers whose forks are remembered (our choice). */
 const MAX_FORKS = 16;
 
+/** How many positions that the primary has passed are kept (our choice). */
+const MAX_PASSED = 8;
+
 /** The state of a new client. */
 export function createReplicationPositions(): ReplicationPositions {
   return {
@@ -92,20 +95,23 @@ export function isWriter({ role, endpoint }: Member): boolean {
   return role === "primary" && endpoint.access !== "readOnly";
 }
 
+/** The endpoint was asked for its position, and reported none. It is asked again when its role has changed. */
+export function recordNoPosition(endpoint: TopologyEndpoint): void {
+  endpoint.reportsNoPosition = endpoint.member.role;
+}
+
 /** Whether the endpoint was asked for its position in its present role, and reported none. */
 export function hasNoPosition({ reportsNoPosition, member }: TopologyEndpoint): boolean {
   return reportsNoPosition === member.role;
 }
 
-/**
- * The read preference of a session that has no bookmark yet. Those reads are recognised by this
- * object's identity: a caller that asks for the primary has a different object.
- */
+/** The read preference of a session that has no bookmark yet. */
 export const FROM_PRIMARY: ReadPreference = {
   mode: "primary",
   tags: [],
   latencyWindowMs: 0,
   maxLagMs: undefined,
+  source: "pinned",
 };
 
 /** Records the position that a server reported. Returns it with the newest timeline that the server is known to have. */
@@ -140,6 +146,29 @@ export function recordPosition(
   }
   positions.set(place.server, place);
   return place;
+}
+
+/** Adds a position of the primary to the history of its cluster, which is to span `spanMs`. */
+export function recordPrimaryPosition(
+  client: TopologyClient,
+  place: ReplicationPosition,
+  spanMs: number,
+): void {
+  const { history } = client.replicationPositions;
+  const { system, timeline, position, timelineSince = Infinity } = place;
+  const before = history.primary?.timeline === timeline ? history.primary : undefined;
+  history.system = system;
+  history.timeline = timeline;
+  history.primary = {
+    ...place,
+    timelineSince: Math.min(timelineSince, before?.timelineSince ?? Infinity),
+  };
+  if (!before) history.passed = [];
+  const at = client.runtime.clock.now();
+  const last = history.passed.at(-1);
+  if (!last || (position > last.position && at - last.at >= spanMs / MAX_PASSED)) {
+    history.passed = [...history.passed.slice(1 - MAX_PASSED), { position, at }];
+  }
 }
 
 /** The primary's timeline, as this client knows it or else the store; 0: unknown. */
@@ -213,8 +242,9 @@ export function countRead(
   operation: TopologyOperation,
 ): void {
   const { bookmark, preference, isPositionChecked, work } = operation;
-  if (work !== "read" || (!bookmark && preference !== FROM_PRIMARY)) return;
-  if (preference === FROM_PRIMARY) replicationPositions.pinned++;
+  const isPinned = preference.source === "pinned";
+  if (work !== "read" || (!bookmark && !isPinned)) return;
+  if (isPinned) replicationPositions.pinned++;
   else if (member.role === "replica") {
     replicationPositions.byReplica++;
     if (isPositionChecked) replicationPositions.asked++;

@@ -12,6 +12,7 @@ import { positionAt, withPosition } from "../time/position-history.ts";
 import { mustWithhold, withheldIn } from "./same-server.ts";
 import { updateTopology } from "./update-topology.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
+import { answeredAt } from "./last-answer.ts";
 
 /**
  * An endpoint without an answer for this many probe intervals is silent (our choice): intervals
@@ -36,11 +37,6 @@ export function isRepeatedPrimaryClaim(
     one.member.role === "primary" && one.member.endpoint.access === "readWrite" &&
     !one.member.draining && one.health.state === "alive" && answeredAt(one) > heardSince
   );
-}
-
-/** When this process had the endpoint's last answer, to a statement or to a probe. */
-export function answeredAt(endpoint: TopologyEndpoint): number {
-  return Math.max(endpoint.answeredAt, endpoint.shared.probedAt);
 }
 
 /** Applies an endpoint's role report, and those of others that had to wait for it. */

@@ -9,13 +9,13 @@ import type { Bookmark, ReplicationPosition } from "../model/replication-positio
 import type { OutcomeKind } from "../model/outcome.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { FollowedTimeline } from "../model/shared-state.ts";
-import type { Member } from "../model/topology.ts";
+import type { LastRoleReport, Member, Topology } from "../model/topology.ts";
 import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/state.ts";
 import type { PositionHistory } from "../time/position-history.ts";
 import type { RoleCheck } from "./rules/confirmation.ts";
-import type { RejoinStatus } from "./rules/rejoin-status.ts";
 import type { PrimaryPolicy } from "./rules/primary-contest.ts";
 import type { RoleReport } from "../model/role-report.ts";
+import type { Replacement } from "../pool/rules/replacement.ts";
 
 /** The settings that this folder reads, and those of the folders below. */
 export interface TopologySettings extends PoolSettings {
@@ -26,23 +26,23 @@ export interface TopologySettings extends PoolSettings {
   readonly recovery: PrimaryPolicy;
 }
 
-/** An endpoint's last error, with a message that is safe to include in other errors. */
-export interface LastError {
-  readonly kind: OutcomeKind;
-  readonly message: string;
+/** The hooks by which this folder calls those above it (`client/hooks.ts`). */
+export interface TopologyHooks {
+  afterTopologyChange?(): void;
 }
 
 /** A client, as far as this folder and those below know it. */
 export interface TopologyClient extends PoolClient {
   readonly settings: TopologySettings;
   readonly endpoints: ReadonlyMap<string, TopologyEndpoint>;
+  readonly hooks: TopologyHooks;
+  topology: Topology;
   readonly replicationPositions: ReplicationPositions;
   /**
    * The first round of probes. All requests share it, because their probes would otherwise wait for
    * each other. `undefined`: no claim was held.
    */
   firstRound: FirstRound | undefined;
-  afterTopologyChange: (() => void) | undefined;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -50,9 +50,12 @@ export interface TopologyEndpoint extends PoolEndpoint {
   /** The endpoint's entry in the topology; replaced when the topology changes. */
   member: Member;
   readonly health: { readonly state: "alive" | "suspect" | "down" };
-  /** When the endpoint last answered a call. `shared.probedAt` is the same for a probe. */
-  answeredAt: number;
-  readonly shared: { readonly probedAt: number };
+  readonly probes: { readonly answeredAt: number };
+  readonly lastError: { readonly kind: OutcomeKind } | undefined;
+  /** Its last report as the primary, and the last time at which its address led to no newer one. */
+  lastAsPrimary: LastRoleReport | undefined;
+  /** `undefined`: its server was never replaced as the primary. */
+  replacement: Replacement | undefined;
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
   withheldClaim: WithheldClaim | undefined;
   /**
@@ -76,12 +79,6 @@ export interface TopologyEndpoint extends PoolEndpoint {
   reportsNoPosition: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */
   missedBookmark: MissedBookmark | undefined;
-  /**
-   * The last status report while it got no calls because of its role; `undefined`: there was none.
-   */
-  rejoinStatus: RejoinStatus | undefined;
-  /** Why its last attempt failed; `undefined`: it has answered since, or was not asked yet. */
-  lastError: LastError | undefined;
 }
 
 /** The I/O that calls may use, as far as this folder and those below know it. */

@@ -52,7 +52,7 @@ export function updateTopology(
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);
   if (history) client.bus.emit(history);
-  client.afterTopologyChange?.();
+  client.hooks.afterTopologyChange?.();
 }
 
 /** Gives the endpoint its new member, and drops the connections and the lag that no longer apply. */

@@ -92,7 +92,7 @@ export async function isBegunOnReadOnly(
   await wait(scope, signal, leftMs, probed);
   if (endpoint.member.role !== "primary") return true;
   if (!isRefusing(client, endpoint)) {
-    lease.onlyReads = endpoint.shared.probedAt > askedAt;
+    lease.onlyReads = endpoint.probes.answeredAt > askedAt;
     return false;
   }
   return waits() && beginPrimarySearch(client, endpoint);

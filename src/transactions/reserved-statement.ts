@@ -108,8 +108,10 @@ export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall
   const isControl = plan.classification.intent === "transaction";
   const mayCommit = commits(client, plan, isInside);
   holder.commits = !isInside || mayCommit;
-  // A view or trigger may leave state. Callers with `native` ask the catalog; a lone transaction is as `db.transaction`.
-  holder.needsReset ||= !isInside && !isControl && !call.native && client.dialect === "postgres";
+  // Callers with `native` ask the catalog; a lone transaction is as `db.transaction`.
+  if (!isInside && !isControl && !call.native && client.dialect === "postgres") {
+    holder.noteUnseenState();
+  }
   // Behind a pooler each transaction may reach another replica.
   const mayChangeServer = connection?.isPooled === true && (!isInside || begin !== undefined);
   return {

@@ -12,11 +12,10 @@ import type { Operation } from "../call/state.ts";
 import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
 import { ParameterError } from "../errors.ts";
-import { reportSuccess } from "../health/record-attempt.ts";
+import { reportFurtherAnswer, reportSuccess } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
 import type { Answer, Result, Row } from "../model/result.ts";
-import { tellAttempt } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
@@ -154,9 +153,8 @@ export function sendSteps(
       }
     };
     const refuse = (error: unknown): void => {
-      // As an attempt that is given up: steps that were sent with the login may still run on the connection.
-      if (holder.lease) holder.scope.poolOf(endpoint).destroy(holder.lease, "abandoned");
-      holder.lease = undefined;
+      // Steps that were sent with the login may still run on the connection.
+      holder.abandon();
       fail(error);
     };
     try {
@@ -185,12 +183,8 @@ export function judgeSteps(
       failed = { error, at, isKnown: true };
       break;
     }
-    // The attempt is one sample of the endpoint's latency, however many statements it has answered.
     if (at === 0 && !failed) reportSuccess(client, endpoint, whole);
-    else {
-      endpoint.answered++;
-      tellAttempt(operation, endpoint, undefined);
-    }
+    else reportFurtherAnswer(endpoint, operation);
   }
   if (failed) {
     const { at, isKnown } = failed;

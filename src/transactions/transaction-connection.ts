@@ -333,7 +333,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
       const rollback = controlStatement("rollback");
       this.trace(rollback);
       await this.#endingOnError([rollback], runOne(this, rollback, this.#remainingMs()))
-        .then(() => endStatement(rollback), () => this.isTainted = true);
+        .then(() => endStatement(rollback), () => this.noteFailedEnd());
     }
     this.giveBack();
     const begin = this.#beginStatement();

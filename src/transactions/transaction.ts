@@ -166,7 +166,7 @@ export class OpenTransaction {
     } catch (error) {
       if (queue.length > 1) await this.#rollBackNow();
       // If the signal had fired before COMMIT was sent, the transaction is still open on the connection.
-      else connection.isTainted = true;
+      else connection.noteFailedEnd();
       throw error;
     } finally {
       if (this.#hasLocked) await this.#end();
@@ -262,7 +262,7 @@ export class OpenTransaction {
     try {
       await connection.run([controlStatement("rollback")]);
     } catch {
-      connection.isTainted = true;
+      connection.noteFailedEnd();
     }
   }
 

@@ -218,8 +218,7 @@ export class OwnConnection extends LeaseOwner {
   unreserve(): void {
     const { reservation } = this;
     if (reservation === undefined) return;
-    this.state.needsReset ||= reservation.needsReset;
-    reservation.needsReset = false;
+    if (reservation.waiveReset()) this.state.needsReset = true;
     this.reservation = undefined;
     if (!this.lease || !this.applied.isOnSession) this.applied.clear();
     reservation.connection?.setRef?.(true);

@@ -9,7 +9,7 @@ import { wait } from "../../async/wait.ts";
 import type { Failure } from "../../model/failure.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Lease } from "../../pool/lease.ts";
-import { answeredAt } from "../../topology/split-brain.ts";
+import { answeredAt } from "../../topology/last-answer.ts";
 import type { HealthEndpoint, HealthScope } from "../../health/state.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 

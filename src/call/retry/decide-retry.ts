@@ -21,6 +21,7 @@ import { detailsOfFailure } from "../../outcomes/error-details.ts";
 import { throwIfEnded } from "../prepare-operation.ts";
 import { wait } from "../../async/wait.ts";
 import { awaitFacts } from "../selection/await-facts.ts";
+import { noteLoginRetry } from "../../health/health-state.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;
@@ -159,8 +160,7 @@ export function retryLogin(
   const mayRetry = operation.attempts < retry.maxAttempts && balance(client.budget, now) >= 1 &&
     delayMs < remainingMs(operation, now);
   if (!mayRetry) return undefined;
-  // As the attempts of a write, these count for the circuit breaker, and do not take the endpoint down.
-  endpoint.health = { ...endpoint.health, failures: 0 };
+  noteLoginRetry(endpoint);
   return pause(operation, delayMs);
 }
 

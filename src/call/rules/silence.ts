@@ -5,7 +5,7 @@
  */
 
 import { ENOUGH, type Pace } from "../../time/pace.ts";
-import { LOOK_MS, SILENCE_MS, SLOWER } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_MS, SILENCE_POLL_MS, SLOWER } from "../../topology/rules/silence-limits.ts";
 
 /** What is known of an attempt without an answer, from the weakest evidence to the strongest. */
 export type Finding =
@@ -92,7 +92,7 @@ export function patienceMs(wait: Wait): number {
 }
 
 function leastMs({ on, hasPeer, isReported, isWholeConnect, isAsleep }: Wait): number {
-  if (isReported) return LOOK_MS;
+  if (isReported) return SILENCE_POLL_MS;
   if (hasPeer) return SILENCE_MS.peer[on];
   if (isAsleep) return SILENCE_MS.read.waking;
   return SILENCE_MS.read[isWholeConnect ? "loggingIn" : on];

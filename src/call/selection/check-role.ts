@@ -11,7 +11,12 @@ import type { HealthEndpoint } from "../../health/state.ts";
 import type { Failure } from "../../model/failure.ts";
 import type { PositionCheck } from "../../model/replication-position.ts";
 import { clientFailure, isClientFailure } from "../../pool/pool-failure.ts";
-import { isManaged, isPresumed } from "../../topology/presumed-primary.ts";
+import {
+  isManaged,
+  isPresumed,
+  notePresumptionUnconfirmed,
+  withdrawPresumption,
+} from "../../topology/presumed-primary.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import { remainingMs } from "../operation.ts";
 import type { CallClient, MissingFacts, Operation } from "../state.ts";
@@ -19,6 +24,7 @@ import { isWriteVerb } from "../../statement/keywords.ts";
 import { describeServer } from "../../health/server-description.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
 import { requestAsCaller, requestCheck } from "../../health/probes/requests.ts";
+import { endRoleDoubt } from "../../topology/role-check.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
 
@@ -60,8 +66,7 @@ function askRoles(
     review(end): undefined {
       const silent = endpoints.findLast(isUnasked) ?? first;
       if (end !== "done") failUnsent(silent, operation, endedEarly(operation, end, doubt));
-      // oxlint-disable-next-line no-restricted-properties -- ends the state, and does not read it
-      for (const one of endpoints) one.mayBeOutdated = false;
+      for (const one of endpoints) endRoleDoubt(one);
       afterwards?.(scope.client);
     },
   };
@@ -86,7 +91,7 @@ function dependsOnRole(operation: Operation): boolean {
   if (bookmark || preference.maxLagMs !== undefined) return true;
   if (preference.mode === "primaryPreferred") return !isLone;
   return preference.mode === "primary" &&
-    !(isLone && preference === client.settings.readPreference);
+    !(isLone && preference.source === "client");
 }
 
 /** Whether every replica refuses the call. */
@@ -114,7 +119,7 @@ export function roleQuestion(
 ): PositionCheck {
   const { id } = endpoint;
   const decline = (): Failure => {
-    endpoint.presumption = "askFirst";
+    notePresumptionUnconfirmed(endpoint);
     return clientFailure(UNCONFIRMED, `Endpoint "${id}" is not known to be the primary`);
   };
   return {
@@ -148,13 +153,6 @@ export function confirmByWrite(endpoint: HealthEndpoint, operation: Operation): 
   if (isManaged(client, endpoint) && changesRows(operation)) {
     updateTopology(client, { type: "told", id: endpoint.id, role: "primary" });
   }
-}
-
-/** Gives up a presumption that could not be checked, or that leaves a call without an endpoint. Returns whether there was one. */
-export function withdrawPresumption(client: CallClient): boolean {
-  const id = [...client.endpoints.values()].find(isPresumed)?.id;
-  if (id !== undefined) updateTopology(client, { type: "hinted", id, role: "unknown" });
-  return id !== undefined;
 }
 
 /**

@@ -9,14 +9,12 @@
  */
 
 import type { HealthEndpoint } from "../../health/state.ts";
-import { awaitAnswers, isUnasked } from "../../topology/first-round.ts";
+import { isUnasked } from "../../topology/first-round.ts";
 import {
   answerBy,
   awaitedReports,
   confirmedAt,
-  doubtedUntil,
   isFollowedBy,
-  isOutranked,
   isUnheard,
   knownAt,
   nearbyAnswerBy,
@@ -30,10 +28,16 @@ import { unsent } from "../local-failure.ts";
 import type { CallScope, ConfirmationRound, MissingFacts, Operation } from "../state.ts";
 import { isCold } from "../../pool/rules/permits.ts";
 import { describeNow } from "../../health/server-description.ts";
-import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_MS, SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
+import {
+  awaitAnswers,
+  isPrimaryInDoubt,
+  requestRoleCheck,
+  stopAwaiting,
+} from "../../topology/role-check.ts";
 
 /** How often a round looks at logins that another request may have begun, and at the time (our choice). */
 const LOGIN_POLL_MS = 5;
@@ -80,7 +84,7 @@ function refusalOf(operation: Operation): Error | undefined {
 function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): boolean {
   const { client: { endpoints, topology }, pending: { confirmation } } = scope;
   const rivals = rivalsOf(primary, endpoints.values());
-  const isOpen = isInDoubt(primary, rivals, now) || awaitsDecision(scope) ||
+  const isOpen = isPrimaryInDoubt(primary, rivals, now) || awaitsDecision(scope) ||
     awaitedReports(topology, primary, rivals).length > 0;
   const at = isOpen ? -Infinity : confirmedAt(primary, rivals);
   confirmation.topology = topology;
@@ -88,7 +92,7 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
   if (now < confirmation.renewAt) return true;
   // A round that was frozen with its process has old answers.
   if (!confirmation.round || now - confirmation.round.since > RENEW_MS) {
-    primary.roleCheck.isWanted = true;
+    requestRoleCheck(primary);
     const { followers = 0 } = primary.member.said?.report ?? {};
     confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Map() };
     scope.keep(runRound(scope, primary, confirmation.round));
@@ -99,18 +103,8 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
 
 /** Beside a second primary, the store's decision is worth more than the cold wait: its request has `sharing.timeoutMs`. */
 function awaitsDecision({ client }: CallScope): boolean {
-  return client.sharedMonitoring?.isLoading() === true &&
+  return client.hooks.sharedMonitoring?.isLoading() === true &&
     runningPrimaries(client.topology).length > 1;
-}
-
-function isInDoubt(
-  primary: HealthEndpoint,
-  rivals: readonly HealthEndpoint[],
-  now: number,
-): boolean {
-  const { roleCheck } = primary;
-  roleCheck.doubtedSince = isOutranked(primary, rivals) ? roleCheck.doubtedSince ?? now : undefined;
-  return now < doubtedUntil(roleCheck);
 }
 
 function join(
@@ -167,7 +161,7 @@ async function runRound(
     const answers = [...asked.values()].flatMap(({ underWay }) => underWay ?? []);
     await awaitAnswers(
       scope,
-      round.waiting.size > 0 ? LOGIN_POLL_MS : LOOK_MS,
+      round.waiting.size > 0 ? LOGIN_POLL_MS : SILENCE_POLL_MS,
       Promise.race(answers),
     );
     // A later write takes a doubt up again.
@@ -218,7 +212,7 @@ function askWhatIsOpen(
     const last = asked.get(endpoint);
     if (last?.underWay) return true;
     if (last?.isRepeated) return false;
-    endpoint.roleCheck.isWanted = true;
+    requestRoleCheck(endpoint);
     const underWay = requestCheck(scope, endpoint).then(() => question.underWay = undefined);
     const question: Question = { askedAt: now, isRepeated: last !== undefined, underWay };
     asked.set(endpoint, question);
@@ -233,7 +227,7 @@ function askWhatIsOpen(
     const endpoint = endpoints.get(id);
     if (endpoint && isAsking(endpoint)) isOpen = true;
   }
-  if (!isInDoubt(primary, rivals, now)) return isOpen || awaitsDecision(scope);
+  if (!isPrimaryInDoubt(primary, rivals, now)) return isOpen || awaitsDecision(scope);
   for (const rival of rivals.filter(isUnheard)) {
     if (now - (asked.get(rival)?.askedAt ?? -Infinity) < MIN_INTERVAL_MS) continue;
     asked.delete(rival);
@@ -275,7 +269,7 @@ function askRivals(
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
     const until = awaitedUntil(rival);
     if (isAsking(rival) && (isLoggingIn || now < until)) isOpen = true;
-    else rival.roleCheck.checkedAt = since;
+    else stopAwaiting(rival, since);
   }
   // No login has brought the primary's report, and a rival takes longer than that would.
   const reportMs = SILENCE_MS.nearby + Math.min(load.roundTripMs ?? Infinity, load.latencyMs);

@@ -16,7 +16,7 @@ import { endpointsOf } from "../../topology/find-endpoints.ts";
 import { suspect } from "../../health/health-state.ts";
 import { noteWanted } from "../../health/record-attempt.ts";
 import { describeServer, RANK } from "../../health/server-description.ts";
-import { LOOK_MS, SILENCE_MS } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_MS, SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
 import type { WaitEnd } from "../../async/wait.ts";
 import { requestMeasurement } from "../../health/probes/requests.ts";
 
@@ -108,9 +108,7 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
       (!hasPeer || last === -Infinity);
     if (!isAwaited && now - last < renewalMs(criteria.intervalMs)) return;
     asked.add(endpoint);
-    endpoint.measurementAskedAt = now;
-    endpoint.member.load.roundTripMs ??= Infinity;
-    const measuring = requestMeasurement(scope, endpoint, criteria).then(() =>
+    const measuring = requestMeasurement(scope, endpoint, criteria, now).then(() =>
       awaited.delete(endpoint)
     );
     scope.keep(measuring);
@@ -121,8 +119,8 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
   function peerLateAt({ roleCheck }: HealthEndpoint): number {
     servableAt ??= operation.now;
     // The system of a frozen server still accepts the socket: its silence begins after that.
-    const start = Math.max(since, Math.min(roleCheck.stageAt, since + LOOK_MS));
-    const lateAt = Math.max(start + SILENCE_MS.peer.connecting, servableAt + LOOK_MS);
+    const start = Math.max(since, Math.min(roleCheck.stageAt, since + SILENCE_POLL_MS));
+    const lateAt = Math.max(start + SILENCE_MS.peer.connecting, servableAt + SILENCE_POLL_MS);
     return wanted.distance ? Math.min(lateAt, servableAt + preference.latencyWindowMs) : lateAt;
   }
 

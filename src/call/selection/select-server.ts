@@ -8,12 +8,12 @@ import { type NoEndpoint, selectEndpoint } from "../../routing/select-endpoint.t
 import type { CallClient, Fact, MissingFacts, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { missingMeasurements } from "./measurements.ts";
-import { askAsCaller, missingRole, withdrawPresumption } from "./check-role.ts";
+import { askAsCaller, missingRole } from "./check-role.ts";
 import { missingConfirmation } from "./confirm-primary.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import { closedUnderway } from "../prepare-operation.ts";
 import { noEndpointError } from "../to-error.ts";
-import { presumePrimary } from "../../topology/presumed-primary.ts";
+import { presumePrimary, withdrawPresumption } from "../../topology/presumed-primary.ts";
 
 /** What the call did last: nothing, an attempt, or a wait for those facts. */
 export type LastStep = "start" | "attempt" | Fact;

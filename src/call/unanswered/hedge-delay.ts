@@ -5,9 +5,9 @@
  * @module
  */
 
-import { note, noted, quantiles } from "../../observability/rules/latency.ts";
-import { recordServiceTime } from "../../health/adaptive-concurrency.ts";
+import { noted, quantiles } from "../../observability/rules/latency.ts";
 import {
+  countOvertaken,
   hasOpenedSince,
   reportOvertaken,
   reportProbeSuccess,
@@ -53,12 +53,7 @@ export function reportOvertakenFirst(
   operation: Operation,
 ): void {
   const { circuitRound } = operation;
-  if (operation.serviceMs > 0) {
-    note(endpoint.latencySketch, operation.serviceMs, operation.now);
-    recordServiceTime(client, endpoint, operation);
-  }
-  const isSilent = endpoint.answeredWhenOvertaken === endpoint.answered;
-  endpoint.answeredWhenOvertaken = endpoint.answered;
+  const isSilent = countOvertaken(client, endpoint, operation);
   if (describeNow(client, endpoint).phase !== "closed" && !hasOpenedSince(endpoint, operation)) {
     const context = { round: circuitRound, by: "probe" } as const;
     return reportAfterProbe(operation.scope, endpoint, context, reportProbeSuccess);

@@ -30,7 +30,7 @@ import { quietly } from "../../model/quietly.ts";
 import { describeNow, describeServer } from "../../health/server-description.ts";
 import { suspect } from "../../health/health-state.ts";
 import { actOn, type SilenceWatcher } from "./silence-watcher.ts";
-import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -68,7 +68,7 @@ export class HedgedRead<R> implements OverdueListener {
     this.#delayMs = operation.hedge
       ? client.hooks.hedging?.delayMs(endpoint, operation)
       : undefined;
-    timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
+    timer.notify(this, operation.now + Math.min(SILENCE_POLL_MS, this.#delayMs ?? SILENCE_POLL_MS));
     this.#first.start(resolve, reject);
   }
 
@@ -142,7 +142,7 @@ export class HedgedRead<R> implements OverdueListener {
     view.isSecondCopy ||= !view.pinnedConnection;
     view.isPositionChecked = false;
     const hedge = createAttempt<R>(endpoint, view);
-    hedge.timer.notify(this, view.now + LOOK_MS);
+    hedge.timer.notify(this, view.now + SILENCE_POLL_MS);
     this.#running?.set(hedge, hedge.timer.watcher);
     this.#hedges ??= new Map();
     this.#hedges.set(hedge, afterMs);

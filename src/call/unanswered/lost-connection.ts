@@ -17,7 +17,8 @@ import type { HealthEndpoint } from "../../health/state.ts";
 import type { CallScope, IdleQuestion, Operation } from "../state.ts";
 import type { Backend } from "../../ports/connector.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
-import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
+import { answeredCallAt } from "../../topology/last-answer.ts";
 
 /** The server has to report the connection as idle twice, this far apart, with nothing received in between (our choice). */
 const APART_MS = 500;
@@ -43,7 +44,7 @@ export const MAX_CHECK_PAUSE_MS = 5_000;
 export function sharedCheckMs(endpoint: HealthEndpoint, { scope }: Operation, now: number): number {
   const { leases, permits } = scope.poolOf(endpoint);
   if (permits.inUse < permits.allowed) return 0;
-  let movedAt = endpoint.answeredAt;
+  let movedAt = answeredCallAt(endpoint);
   for (const { heldAt } of leases) movedAt = Math.max(movedAt, heldAt);
   return Math.min((now - movedAt) / 3, 0.8 * MAX_CHECK_PAUSE_MS);
 }
@@ -71,7 +72,7 @@ export async function seemsLost(
   attempt: RunningAttempt,
   { connection: { backend } }: Lease,
   since: number,
-  waitMs: number = LOOK_MS + (attempt.endpoint.pool.counts.connectMs ?? 0),
+  waitMs: number = SILENCE_POLL_MS + (attempt.endpoint.pool.counts.connectMs ?? 0),
 ): Promise<boolean> {
   const { endpoint, operation, operation: { scope, transfer } } = attempt;
   const isUpload = transfer?.kind === "copy" && transfer.progress.isUpload;
@@ -111,7 +112,7 @@ function askEndpoint(
   const isCounted = last !== undefined && askedAt - last.opened.since < OPENED_SPAN_MS;
   const opened = isCounted ? last.opened : { since: askedAt, count: 0 };
   const mayOpen = (): boolean => {
-    if (askedAt - endpoint.answeredAt >= QUIET_MS) return true;
+    if (askedAt - answeredCallAt(endpoint) >= QUIET_MS) return true;
     opened.count++;
     return opened.count <= MOST_OPENED;
   };

@@ -8,7 +8,7 @@
  * @module
  */
 
-import { answeredAt } from "../../topology/split-brain.ts";
+import { answeredAt, answeredCallAt } from "../../topology/last-answer.ts";
 import {
   askAfterMs,
   decideSilence,
@@ -24,7 +24,7 @@ import { countedAttempts } from "../operation.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
 import { describeNow, describeServer } from "../../health/server-description.ts";
 import { hasOpenedSince, reportProbeSuccess } from "../../health/record-attempt.ts";
-import { LOOK_MS } from "../../topology/rules/silence-limits.ts";
+import { SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
 import { primaryReplaced, REPLACEMENT_CHECK_MS } from "../replaced-primary.ts";
 import { isCold } from "../../pool/rules/permits.ts";
 import {
@@ -92,7 +92,7 @@ export class SilenceWatcher {
     else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
     this.#foundAfter = this.#heardAt();
     // Thousands of calls may wait in a queue: the longer they do, the rarer they look.
-    const pauseMs = Math.max(LOOK_MS, timer.ranMs(now) / 4);
+    const pauseMs = Math.max(SILENCE_POLL_MS, timer.ranMs(now) / 4);
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }
 
@@ -210,9 +210,9 @@ export class SilenceWatcher {
     const { doubtAfterMs } = scope.client.settings.probe;
     const delayMs = livenessDelayMs(plan.pace, doubtAfterMs);
     if (this.#pauseMs === 0) this.#server = endpoint.member.said?.report.server;
-    const probeAgeMs = now - endpoint.shared.probedAt;
+    const probeAgeMs = now - endpoint.probes.answeredAt;
     // Without this, every slow statement of a busy server would cause probes.
-    const isBusy = now - endpoint.answeredAt < delayMs ||
+    const isBusy = now - answeredCallAt(endpoint) < delayMs ||
       probeAgeMs < sharedCheckMs(endpoint, operation, now);
     if (lease || !(isBusy || probeAgeMs < doubtAfterMs)) {
       const asked = isBusy ? Promise.resolve(true) : isAlive(scope, endpoint);

@@ -9,7 +9,7 @@ import { isUnasked } from "../../topology/first-round.ts";
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
-import type { FailoverScope } from "../state.ts";
+import type { FailoverClient, FailoverScope } from "../state.ts";
 import { undecidedPrimary } from "../../topology/same-server.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
@@ -22,6 +22,11 @@ export function searchPrimary(scope: FailoverScope): Promise<void> {
   const underway = scope.pending.primarySearch;
   if (!underway) return beginSearch(scope);
   return joinOrRepeat(scope.heartbeat, underway, () => beginSearch(scope));
+}
+
+/** The result of the last search no longer holds: the next call without a primary begins another one at once. */
+export function forgetSearch(client: FailoverClient): void {
+  client.searchedAt = -Infinity;
 }
 
 function beginSearch(scope: FailoverScope): Promise<void> {

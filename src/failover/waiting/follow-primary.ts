@@ -11,6 +11,7 @@ import { admitToPrimary, admitWaiting, applyBufferingEvent } from "./wait-queue.
 import type { FailoverClient } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { isUnanswered } from "../../health/rules/health-state.ts";
+import { answeredCallAt } from "../../topology/last-answer.ts";
 
 /**
  * The primary is gone; `missed`: a call or a probe has just failed there. If another one is expected, calls that need a
@@ -61,7 +62,7 @@ export function watchPrimary(client: FailoverClient): void {
     if (!endpoint || !isKnownPrimary(endpoint)) return;
     // A database that answers calls is only too busy for its probes.
     const isOut = isUnanswered(failed) &&
-      endpoint.answeredAt <= at - elapsedMs;
+      answeredCallAt(endpoint) <= at - elapsedMs;
     if (isOut) beginPrimarySearch(client, endpoint);
   });
   bus.on("health", () => admitWaiting(client));
@@ -86,7 +87,7 @@ function noteLostPrimary(client: FailoverClient, id: string, hadRole: boolean): 
       (endpoint.presumption === undefined || endpoint.connector.dialect === "mysql");
     const wasThere = topology.epoch > 0 ||
       (countsReads
-        ? endpoint.answeredAt > -Infinity
+        ? answeredCallAt(endpoint) > -Infinity
         : endpoint.member.load.committedAt !== undefined);
     if (!wasThere) return;
     waitQueue.lostPrimary = { endpoint, since: client.runtime.clock.now(), askedAt: -Infinity };

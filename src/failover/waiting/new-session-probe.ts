@@ -5,31 +5,16 @@
  */
 
 import type { FailoverClient, FailoverScope } from "../state.ts";
-import type { HealthEndpoint, ProbeResult, WriteRefusals } from "../../health/state.ts";
-import {
-  loginDueInMs,
-  MIN_INTERVAL_MS,
-  REFUSAL_VALID_MS,
-} from "../../health/rules/probe-schedule.ts";
+import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
+import { loginDueInMs, MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 import { describeNow } from "../../health/server-description.ts";
-import { askNewSession, checkAfterNewSession } from "../../health/probes/new-session.ts";
+import {
+  askNewSession,
+  checkAfterNewSession,
+  noteNewSession,
+  noteWriteRefusal,
+} from "../../health/probes/new-session.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
-
-/** Notes that a session refused a write, or will refuse one. */
-export function noteWriteRefusal(
-  { runtime }: FailoverClient,
-  endpoint: HealthEndpoint,
-): WriteRefusals {
-  const now = runtime.clock.now();
-  const known = endpoint.refusals;
-  if (known && now - known.metAt < REFUSAL_VALID_MS) {
-    known.metAt = now;
-    return known;
-  }
-  const met = { since: now, metAt: now, askedAt: -Infinity, takesWrites: false, isOpen: false };
-  endpoint.refusals = met;
-  return met;
-}
 
 /** As `requestCheck`, but on a new session first, if there is a reason and the last one is long enough ago. Never rejects. */
 export function probeOnNewSession(
@@ -83,8 +68,7 @@ function needsNewSession(
   // The address may move on while the read-only server stays up (blue/green).
   const mayMove = (mayBeOld || describeNow(client, endpoint).refusesWritesMs !== undefined) &&
     loginDueInMs(refusals, now, MIN_INTERVAL_MS) === 0;
-  if (!refusals.isOpen && !mayMove) return false;
-  refusals.isOpen = false;
-  refusals.askedAt = now;
+  if (!refusals.needsNewSession && !mayMove) return false;
+  noteNewSession(refusals, now);
   return true;
 }

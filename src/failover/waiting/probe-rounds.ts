@@ -29,9 +29,10 @@ import { outagePauseMs, ROUND_MS, SLOW_ROUND_MS } from "../../health/rules/probe
 import { spendingDueAt } from "../rules/subrequests.ts";
 import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
-import { answeredAt } from "../../topology/split-brain.ts";
+import { answeredAt } from "../../topology/last-answer.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
+import { takeRequestedProbes } from "../../health/probes/monitor.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
 const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: SLOW_ROUND_MS };
@@ -90,10 +91,7 @@ async function hear(scope: FailoverScope, sharedState: SharedState): Promise<voi
     isKnownPrimary(endpoint) && !hasAnswered(client, endpoint)
   );
   // For an endpoint that has reported another role to this process, the store's word counts only after a probe.
-  const doubted = [...client.endpoints.values()].filter(({ probes }) =>
-    probes.requestedAt < Infinity
-  );
-  for (const { probes } of doubted) probes.requestedAt = Infinity;
+  const doubted = takeRequestedProbes(client);
   await Promise.all([...new Set([...newPrimaries, ...doubted])].map(async (endpoint) => {
     await requestCheck(scope, endpoint);
     admitNews(client, endpoint);

@@ -5,16 +5,16 @@
  * @module
  */
 
-import { throwIfEnded } from "../../call/prepare-operation.ts";
 import type { MissingFacts } from "../../call/state.ts";
 import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
 import { isReached } from "../../pool/reached.ts";
 import { hasRecordedAnswer } from "../../sharing/shared-state.ts";
-import { answeredAt } from "../../topology/split-brain.ts";
+import { answeredAt } from "../../topology/last-answer.ts";
 import { RECOVERY, waitEndsAt } from "../rules/wait-policies.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
+import { awaitStore } from "../../sharing/await-store.ts";
 
 /** Whether a database is known to be at the endpoint's address. */
 export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndpoint): boolean {
@@ -55,18 +55,9 @@ export function missingRecordedAnswer(
 ): MissingFacts | undefined {
   const until = Math.min(waitEndsAt(RECOVERY, operation, Infinity), operation.connectBy);
   const isAwaited = (): boolean =>
-    client.sharedMonitoring?.isLoading() === true && operation.now + POLL_MS < until &&
+    client.hooks.sharedMonitoring?.isLoading() === true && operation.now + POLL_MS < until &&
     isUnreached(client);
-  if (!isAwaited()) return undefined;
-  const missing: MissingFacts = {
-    lacks: "sharedState",
-    limitMs: POLL_MS,
-    review(end) {
-      throwIfEnded(operation, end, "while the call waited for the store");
-      return isAwaited() ? missing : afterwards?.();
-    },
-  };
-  return missing;
+  return isAwaited() ? awaitStore(operation, POLL_MS, isAwaited, afterwards) : undefined;
 }
 
 /** A sentence for the error of a call that no endpoint has served: that it has waited, or how to make it wait. */

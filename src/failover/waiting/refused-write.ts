@@ -8,13 +8,18 @@
  * @module
  */
 
-import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
+import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
 import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";
 import { awaitContest, searchPrimary } from "./find-primary.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
+import {
+  noteNewSession,
+  noteWriteRefusal,
+  requestNewSession,
+} from "../../health/probes/new-session.ts";
 
 /**
  * Searches for the primary, and probes the refusing endpoint on a new session. Resolves to whether new sessions take writes
@@ -31,7 +36,7 @@ export async function investigateRefusal(
   const dueMs = loginDueInMs(refusals, metAt);
   if (scope.isRequest) {
     // A request's sessions are as new as the request, and it shares no promise with other requests.
-    if (dueMs === 0) refusals.askedAt = metAt;
+    if (dueMs === 0) noteNewSession(refusals, metAt);
     await (dueMs === 0 ? searchPrimary(scope) : requestCheck(scope, endpoint));
     return true;
   }
@@ -42,7 +47,7 @@ export async function investigateRefusal(
   }
   // A search under way began before this refusal, unless another refused call began it.
   if (refusals.askedAt < metAt) {
-    refusals.isOpen = true;
+    requestNewSession(refusals);
     await pending.primarySearch;
   }
   await searchPrimary(scope);
@@ -62,7 +67,7 @@ export async function takesWritesOnNewSession(
   if (scope.isRequest) return false;
   const refusals = noteWriteRefusal(client, endpoint);
   if (loginDueInMs(refusals, client.runtime.clock.now(), Infinity) > 0) return refusals.takesWrites;
-  refusals.isOpen = true;
+  requestNewSession(refusals);
   await probeOnNewSession(scope, endpoint);
   return refusals.takesWrites;
 }

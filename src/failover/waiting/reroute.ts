@@ -16,6 +16,7 @@ import { investigateRefusal } from "./refused-write.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
 import { awaitFacts } from "../../call/selection/await-facts.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
+import { forgetSearch } from "./find-primary.ts";
 
 /**
  * Decides where a write goes after an endpoint refused it. If another primary is known, the write goes there.
@@ -57,7 +58,7 @@ export async function reroute(
 function selectAnew(client: FailoverClient, operation: FailoverOperation): void {
   operation.tried = [];
   operation.searched = false;
-  client.searchedAt = -Infinity;
+  forgetSearch(client);
 }
 
 /** Throws when the call ends before `work` does. */

@@ -41,6 +41,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     bytes: 0,
     tickets: new Set(),
     newPrimaries: new Set(),
+    outages: new WeakMap(),
     fullProbes: new WeakMap(),
     overtaking: {},
     roundAt: -Infinity,

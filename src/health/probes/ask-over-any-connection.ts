@@ -41,7 +41,7 @@ export async function askOverAny<T>(
   } catch {
     // Only that connection may be dead.
   }
-  const isFull = clock.now() - endpoint.pool.counts.probeRefusedAt < MIN_INTERVAL_MS;
+  const isFull = clock.now() - endpoint.probes.foundFullAt < MIN_INTERVAL_MS;
   // Each connect is one of a request's limited subrequests.
   if (scope.isRequest || isFull || !mayOpen()) {
     throw noResponse("No connection is free for a health check");

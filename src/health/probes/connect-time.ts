@@ -6,6 +6,7 @@
 
 import { connectLimitMs, openConnection } from "../../pool/open-connection.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
+import { recordConnect } from "../../pool/pool-counts.ts";
 
 /** An endpoint that stays silent is measured once in this many connect timeouts (our choice). */
 const MEASURE_EVERY = 4;
@@ -17,7 +18,7 @@ export function noteConnect(
   begunAt: number,
 ): void {
   const now = runtime.clock.now();
-  endpoint.pool.counts.connectMs = now - begunAt - deadlineTimers.blockedMs(begunAt, now);
+  recordConnect(endpoint.pool.counts, now - begunAt - deadlineTimers.blockedMs(begunAt, now));
   endpoint.measuresConnectAt = -Infinity;
 }
 

@@ -40,8 +40,9 @@ export async function runDeepHealthCheck(
   const keepsLag = isKept || checksFollowCalls(client, endpoint);
   endpoint.lagReading = undefined;
   // With a store the figure may be another process's, and expires by its age.
-  if (known.role !== "replica" || !(keepsLag || client.sharedMonitoring)) load.lagMs = undefined;
-  // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
+  if (known.role !== "replica" || !(keepsLag || client.hooks.sharedMonitoring)) {
+    load.lagMs = undefined;
+  } // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
   else if ((keepsLag || endpoint.isLagWanted) && failedMeasurement === undefined) {
     endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };

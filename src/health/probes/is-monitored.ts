@@ -41,6 +41,6 @@ export function lastCalledAt({ endpoints }: HealthClient): number {
 }
 
 /** Whether a health check follows a failure. If none does, only calls can end a suspicion. */
-export function checksSuspects({ settings, sharedMonitoring }: HealthClient): boolean {
+export function checksSuspects({ settings, hooks: { sharedMonitoring } }: HealthClient): boolean {
   return settings.probe.intervalMs > 0 || sharedMonitoring !== undefined;
 }

@@ -39,8 +39,10 @@ import {
 import { forgetOutdatedLag } from "../replication-lag.ts";
 import { checksFollowCalls, lagCheckDueAt } from "../checks-after-calls.ts";
 import { isBackAtOnce } from "../stall.ts";
-import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
+import type { HealthClient, HealthEndpoint, HealthScope, Monitor } from "../state.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
+import { noteHealthCheck } from "../../pool/lease.ts";
+import { answeredCallAt } from "../../topology/last-answer.ts";
 
 /** Listens to the events that bring a check forward. */
 export function watchDoubts(client: HealthClient): void {
@@ -60,10 +62,25 @@ export function watchDoubts(client: HealthClient): void {
 
 /** Starts the checks at intervals, if the platform allows work between requests. */
 export function startMonitor(client: HealthClient): void {
-  if (!probesByClock(client) || client.isMonitoring) return;
-  client.isMonitoring = true;
-  client.monitor.notBefore = client.runtime.clock.now() + (client.sharedMonitoring?.waitMs() ?? 0);
+  if (!probesByClock(client) || hasStarted(client.monitor)) return;
+  client.monitor.notBefore = client.runtime.clock.now() +
+    (client.hooks.sharedMonitoring?.waitMs() ?? 0);
   planProbes(client);
+}
+
+function hasStarted({ notBefore }: Monitor): boolean {
+  return notBefore > -Infinity;
+}
+
+/**
+ * After this time without a tick, calls serve as trials of an endpoint that is down: two runs of a
+ * cron that fires each minute.
+ */
+export const TICK_VALID_MS = 120_000;
+
+/** A scheduler has called `tick()`, and is expected to do so again. */
+export function noteTick(client: HealthClient): void {
+  client.tickedUntil = client.runtime.clock.now() + TICK_VALID_MS;
 }
 
 /** Asks for a check because of what another process has seen. */
@@ -72,9 +89,38 @@ export function requestProbe(client: HealthClient, endpoint: HealthEndpoint): vo
   planProbes(client);
 }
 
+/** As `requestProbe`, where other processes contradict this one: the process that checks for all does not do. */
+export function requestOwnProbe(client: HealthClient, endpoint: HealthEndpoint): void {
+  endpoint.probes.isContradicted = true;
+  requestProbe(client, endpoint);
+}
+
+/** Asks for a check at that time, at the latest. */
+export function requestProbeBy(
+  client: HealthClient,
+  { probes }: HealthEndpoint,
+  dueAt: number,
+): void {
+  probes.requestedAt = Math.min(probes.requestedAt, dueAt);
+  planProbes(client);
+}
+
+/** A check begins for an operator. The next `runDueProbes` joins it, and moves the circuit by it. */
+export function noteOperatorCheck({ runtime }: HealthClient, { probes }: HealthEndpoint): void {
+  probes.requestedAt = runtime.clock.now();
+  probes.wasForOperator = true;
+}
+
+/** Returns the endpoints for which a check was asked for, and leaves these checks to the caller. */
+export function takeRequestedProbes({ endpoints }: HealthClient): HealthEndpoint[] {
+  const requested = [...endpoints.values()].filter(({ probes }) => probes.requestedAt < Infinity);
+  for (const { probes } of requested) probes.requestedAt = Infinity;
+  return requested;
+}
+
 /** As `requestProbe`, unless the endpoint has just had a check, or the client makes none by itself. */
 export function probeSoon(client: HealthClient, endpoint: HealthEndpoint): void {
-  const checkedAt = Math.max(endpoint.shared.probedAt, endpoint.probes.endedAt);
+  const checkedAt = Math.max(endpoint.probes.answeredAt, endpoint.probes.endedAt);
   const isRecent = client.runtime.clock.now() - checkedAt < MIN_INTERVAL_MS;
   if (isMonitored(client, endpoint) && !isRecent) requestProbe(client, endpoint);
 }
@@ -90,7 +136,7 @@ export function planProbes(client: HealthClient): number {
   monitor.reviewAt = all.some((one) => firstCheckAt(client, one) > now)
     ? now
     : Math.min(next, now + MIN_INTERVAL_MS);
-  const reviewMs = client.isMonitoring ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
+  const reviewMs = hasStarted(monitor) ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
   const wakeAt = Math.max(now, Math.min(next, now + reviewMs));
   if (background && !client.closed && wakeAt < monitor.wakeAt) {
     monitor.timer?.cancel();
@@ -142,7 +188,7 @@ function firstCheckAt(client: HealthClient, endpoint: HealthEndpoint): number {
   const { endpoints, usage, runtime } = client, { probes, pool } = endpoint;
   const waits = runtime.background && probes.endedAt === -Infinity &&
     probes.runningSince === undefined && pool.keeps && pool.size > 0 &&
-    (!pool.hasIdle || endpoint.wantedAt > endpoint.answeredAt && client.running > 0) &&
+    (!pool.hasIdle || endpoint.wantedAt > answeredCallAt(endpoint) && client.running > 0) &&
     (endpoints.size === 1 || reportsAtLogin(client, endpoint));
   return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS + (pool.counts.connectMs ?? 0) : -Infinity;
 }
@@ -184,7 +230,7 @@ function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number
       isWatched,
       isNeedless: !isOfUse && !isFree,
       calledAt: lastCalledAt(client),
-      provenAt: member.role === "primary" ? endpoint.answeredAt : -Infinity,
+      provenAt: member.role === "primary" ? answeredCallAt(endpoint) : -Infinity,
       abandonedAt: (isDispensable ? usage?.unusedSince() : undefined) ?? Infinity,
     }),
   );
@@ -228,12 +274,12 @@ function standbyLateMs(
 
 function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): ProbeFacts["duty"] {
   const { health, circuit, connector } = endpoint;
-  if (client.sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return "requests";
+  if (client.hooks.sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return "requests";
   if (health.state === "suspect" && !checksSuspects(client)) return "requests";
-  if (!client.isMonitoring || !probesByClock(client)) {
+  if (!hasStarted(client.monitor) || !probesByClock(client)) {
     // Without a store the result is of use only to later requests, and the first of them has it checked.
     const isNew = health.state === "suspect" && now - endpoint.healthSince < FAST_INTERVAL_MS;
-    return isNew && !client.sharedMonitoring ? "requests" : "doubts";
+    return isNew && !client.hooks.sharedMonitoring ? "requests" : "doubts";
   }
   const isWell = health.state === "alive" && circuit.phase === "closed";
   if (connector.scalesToZero === true) return dutyIfScalesToZero(client, endpoint, isWell, now);
@@ -298,9 +344,9 @@ async function probeAndReport(scope: HealthScope, endpoint: HealthEndpoint): Pro
 export function isQuiet({ endpoints, running, runtime, settings, usage }: HealthClient): boolean {
   let usedAt = usage?.startedAt ?? -Infinity;
   let calls = running;
-  for (const { wantedAt, answeredAt, pool } of endpoints.values()) {
-    usedAt = Math.max(usedAt, wantedAt, answeredAt);
-    calls -= pool.permits.reserved;
+  for (const endpoint of endpoints.values()) {
+    usedAt = Math.max(usedAt, endpoint.wantedAt, answeredCallAt(endpoint));
+    calls -= endpoint.pool.permits.reserved;
   }
   return calls <= 0 && runtime.clock.now() - usedAt >= settings.pool.idleTimeoutMs;
 }
@@ -321,6 +367,6 @@ function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: num
   const lease = pool.takeIdle("probe");
   if (!lease) return;
   // The process may have been frozen before it read the answer.
-  lease.heardAt = pool.limits.mayFreeze ? askedAt : clock.now();
+  noteHealthCheck(lease, pool.limits.mayFreeze ? askedAt : clock.now());
   pool.putBack(lease, clock.now());
 }

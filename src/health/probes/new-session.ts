@@ -17,11 +17,44 @@ import { isRemoved } from "./is-monitored.ts";
 import { NO_NEWS } from "./probe-connection.ts";
 import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import { connectPatienceMs } from "./connect-time.ts";
-import { FAST_INTERVAL_MS } from "../rules/probe-schedule.ts";
+import { FAST_INTERVAL_MS, REFUSAL_VALID_MS } from "../rules/probe-schedule.ts";
 import { type BorrowedConnection, borrowNew } from "./borrowed-connection.ts";
 import { applyRoleReport } from "../../topology/split-brain.ts";
 import type { Connection } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
+
+/** Notes that a session refused a write, or will refuse one. */
+export function noteWriteRefusal(
+  { runtime }: HealthClient,
+  endpoint: HealthEndpoint,
+): WriteRefusals {
+  const now = runtime.clock.now();
+  const known = endpoint.refusals;
+  if (known && now - known.metAt < REFUSAL_VALID_MS) {
+    known.metAt = now;
+    return known;
+  }
+  const met = {
+    since: now,
+    metAt: now,
+    askedAt: -Infinity,
+    takesWrites: false,
+    needsNewSession: false,
+  };
+  endpoint.refusals = met;
+  return met;
+}
+
+/** A write was refused since the last new session, so the next probe needs another one. */
+export function requestNewSession(refusals: WriteRefusals): void {
+  refusals.needsNewSession = true;
+}
+
+/** A probe on a new session begins. */
+export function noteNewSession(refusals: WriteRefusals, now: number): void {
+  refusals.needsNewSession = false;
+  refusals.askedAt = now;
+}
 
 /** Opens one connection beyond the pool's limit at a time. Other callers' probes join this one meanwhile. */
 export async function checkAfterNewSession(

@@ -19,18 +19,19 @@ import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { runDeepHealthCheck } from "./deep-health-check.ts";
-import { isAnyUsable, type Lease } from "../../pool/lease.ts";
+import { isAnyUsable, type Lease, noteHealthCheck } from "../../pool/lease.ts";
 import { nextFree } from "../../pool/next-free.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import { detailsOfFailure } from "../../outcomes/error-details.ts";
-import { followLogin, noteStage } from "../../topology/first-round.ts";
+import { followLogin, noteStage } from "../../topology/role-check.ts";
 import { recordError } from "../unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
 import { SLOWER } from "../../topology/rules/silence-limits.ts";
+import { answeredCallAt } from "../../topology/last-answer.ts";
 
 /** A slow endpoint gets longer for a probe, but at most this many times the timeout. */
 const MOST_TIMEOUTS = 10;
@@ -121,7 +122,7 @@ function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): 
   const { scope, endpoint, startedAt } = run;
   // A failure does not count if close() caused it, or if the endpoint has answered a call
   // meanwhile.
-  const isNews = !scope.over && endpoint.answeredAt <= startedAt;
+  const isNews = !scope.over && answeredCallAt(endpoint) <= startedAt;
   if (isNews) {
     recordFailedRequest(endpoint, failure);
     const fields = detailsOfFailure(failure);
@@ -214,7 +215,7 @@ async function askInUse(
     const elapsedMs = bound.clock.now() - startedAt;
     const limitMs = Math.min(bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
     const lease = limitMs > 0 ? await nextFree(pool, { ...bound, limitMs }, isFull) : undefined;
-    if (isFull) pool.counts.probeRefusedAt = bound.clock.now();
+    if (isFull) endpoint.probes.foundFullAt = bound.clock.now();
     const result = lease ? await askIdle(run, bound, lease) : undefined;
     if (result) return result;
   }
@@ -247,7 +248,7 @@ async function askOver(
   try {
     const result = await runChecks(run, bound, borrowed);
     // The next write may need it again.
-    if (lease && endpoint.roleCheck.isWanted) lease.heardAt = askedAt;
+    if (lease && endpoint.roleCheck.isWanted) noteHealthCheck(lease, askedAt);
     const before = endpoint.member.role;
     run.release = () => {
       const pool = scope.poolOf(endpoint);
@@ -269,7 +270,7 @@ async function askOver(
 }
 
 /** The endpoint was not asked, and its state stays as it was. */
-export const NO_NEWS: ProbeResult = { alive: true };
+export const NO_NEWS: ProbeResult = { alive: true, wasNotAsked: true };
 
 async function runChecks(
   run: ProbeRun,

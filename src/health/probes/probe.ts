@@ -32,18 +32,12 @@ import {
   applySilence,
   isRepeatedPrimaryClaim,
 } from "../../topology/split-brain.ts";
-import {
-  endRoundIfHeard,
-  holdClaim,
-  isEarlyClaim,
-  isUnasked,
-  noteStage,
-} from "../../topology/first-round.ts";
+import { endRoundIfHeard, holdClaim, isEarlyClaim, isUnasked } from "../../topology/first-round.ts";
 import { neededForComparison } from "../../topology/doubted-database.ts";
 import { earlierCandidate } from "../../topology/presumed-primary.ts";
 import { rivalsOf } from "../../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "../record-attempt.ts";
-import { reportOtherDatabases, updateRejoinStatus } from "../../topology/rejoin-status.ts";
+import { reportOtherDatabases, updateRejoinStatus } from "../rejoining.ts";
 import { updateHealth } from "../health-state.ts";
 import { isRemoved } from "./is-monitored.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
@@ -54,6 +48,8 @@ import { describeNow } from "../server-description.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 import { compareLag, probeForComparison } from "./comparisons.ts";
 import { REFUSAL_VALID_MS } from "../rules/probe-schedule.ts";
+import { noteRoleChecked, noteRoleReported, noteStage } from "../../topology/role-check.ts";
+import { answeredCallAt } from "../../topology/last-answer.ts";
 
 /**
  * Probes the endpoint, or joins the probe under way, whatever its depth. With an earlier answer
@@ -124,11 +120,11 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     elapsedMs: client.runtime.clock.now() - startedAt,
     ...(failed === undefined ? {} : { failed }),
   });
-  noteWriteRefusal(client, endpoint, found);
-  if (found !== NO_NEWS && !found.report) {
+  noteReadOnlyPrimary(client, endpoint, found);
+  if (!found.wasNotAsked && !found.report) {
     // A probe that took longer was frozen with its process.
     const latest = startedAt + client.settings.pool.connectTimeoutMs;
-    noteChecked(endpoint, Math.min(client.runtime.clock.now(), latest));
+    noteRoleChecked(endpoint, Math.min(client.runtime.clock.now(), latest));
   }
   if (!found.alive) {
     applySilence(client, endpoint);
@@ -138,13 +134,15 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   }
   // "Too many connections" is an answer, but no recovery: the server lives and has no room for
   // calls.
-  endpoint.shared.needsProbe = false;
+  endpoint.probes.isContradicted = false;
   const { report } = found;
   if (!report) return found;
-  endpoint.shared.probedAt = client.runtime.clock.now();
+  endpoint.probes.answeredAt = client.runtime.clock.now();
   updateHealth(client, endpoint, { type: "answered", by: "probe" });
   // The store may know that it is an old primary.
-  const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
+  const shared = report.role === "primary"
+    ? client.hooks.awaitSharedState?.(scope, "join")
+    : undefined;
   if (shared) await shared;
   while (report.role === "primary" && contestsBeforeRecord(scope, endpoint)) {
     noteStage(client, endpoint, "answered");
@@ -163,8 +161,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     : apply();
   // A claim that ended with its request was not decided, and confirms no other primary.
   if (scope.over) return found;
-  noteChecked(endpoint, startedAt);
-  endpoint.roleCheck.storedTimeline = undefined;
+  noteRoleReported(endpoint, startedAt);
   if (isApplied) {
     endRoundIfHeard(scope, endpoint, probes);
     probeRivals(scope, endpoint);
@@ -193,7 +190,7 @@ function holdAdmittedCalls(run: ProbeRun): void {
 
 /** Whether another server counts as the primary, and the store has yet to say what was decided between them. */
 function contestsBeforeRecord({ client }: HealthScope, { member }: HealthEndpoint): boolean {
-  return client.sharedMonitoring?.isLoading() === true &&
+  return client.hooks.sharedMonitoring?.isLoading() === true &&
     client.topology.members.some((m) => m.role === "primary" && !m.absence && areRivals(m, member));
 }
 
@@ -242,14 +239,14 @@ function applyReport(
  * Notes since when a primary refuses writes. An answer without a role report says nothing about it,
  * and a refusal seen a minute ago may have ended since.
  */
-function noteWriteRefusal(
+function noteReadOnlyPrimary(
   client: HealthClient,
   endpoint: HealthEndpoint,
   found: ProbeResult,
 ): void {
   if (found.alive && !found.report) return;
   const now = client.runtime.clock.now();
-  const isKnown = now - endpoint.shared.probedAt < REFUSAL_VALID_MS;
+  const isKnown = now - endpoint.probes.answeredAt < REFUSAL_VALID_MS;
   const since = isKnown ? endpoint.refusesWritesSince : undefined;
   const { report } = found;
   // A database's own read-only mode is only worth a wait if it may be a cutover.
@@ -277,19 +274,14 @@ function applyAfterRivals(
   return holdClaim(scope, endpoint, scope.pending.probes, { report, apply });
 }
 
-function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {
-  roleCheck.isWanted = false;
-  roleCheck.checkedAt = Math.max(roleCheck.checkedAt, at);
-}
-
 /**
  * Reports a primary that is slow to answer: a probe may take a second, and a process that may have
  * to replace the primary starts to examine it sooner.
  */
 function reportSlowPrimary(scope: HealthScope, endpoint: HealthEndpoint): Timer | undefined {
-  const { failoverMemory: { slowPrimaryWatch }, runtime: { clock } } = scope.client;
-  if (!slowPrimaryWatch || endpoint.member.role !== "primary") return undefined;
-  return afterAwake(clock, SILENCE_MS.failover, () => slowPrimaryWatch.begin(endpoint, scope));
+  const { hooks, runtime: { clock } } = scope.client;
+  if (!hooks.onSlowPrimary || endpoint.member.role !== "primary") return undefined;
+  return afterAwake(clock, SILENCE_MS.failover, () => hooks.onSlowPrimary?.(endpoint, scope));
 }
 
 /**
@@ -310,7 +302,7 @@ function correctedByCalls(
   found: ProbeResult,
   askedAt: number,
 ): ProbeResult {
-  if (found.alive || endpoint.answeredAt <= askedAt) return found;
+  if (found.alive || answeredCallAt(endpoint) <= askedAt) return found;
   return { alive: true, failed: failedCheck(found) };
 }
 

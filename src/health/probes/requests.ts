@@ -42,15 +42,35 @@ export function requestSuccessor(
   }
 }
 
-/** Has the endpoint measured: its distance, with `lag` or `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
-export async function requestMeasurement(
+/** What a measurement has to find out besides the distance: with `lag` or `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
+export interface MeasurementTerms {
+  readonly maxLagMs: number | undefined;
+  readonly lag?: boolean;
+  readonly score: boolean;
+}
+
+/** Has the endpoint measured for a read that chooses by the result. Health checks keep their figures from now on. */
+export function requestMeasurement(
   scope: HealthScope,
   endpoint: HealthEndpoint,
-  { maxLagMs, lag, score }: {
-    readonly maxLagMs: number | undefined;
-    readonly lag?: boolean;
-    readonly score: boolean;
-  },
+  terms: MeasurementTerms,
+  now: number,
+): Promise<void> {
+  endpoint.measurementAskedAt = now;
+  endpoint.member.load.roundTripMs ??= Infinity;
+  return measure(scope, endpoint, terms);
+}
+
+/** Has a replica's lag measured, also where no health checks run at intervals. */
+export function requestLag(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
+  endpoint.isLagWanted = true;
+  return measure(scope, endpoint, { maxLagMs: Infinity, score: false });
+}
+
+async function measure(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  { maxLagMs, lag, score }: MeasurementTerms,
 ): Promise<void> {
   const isFull = score || lag === true || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
@@ -117,13 +137,13 @@ export function handleHandshake(
 /** Has an endpoint probed whose handshake has reported another role than the known one. */
 function verifyToldRole(scope: HealthScope, endpoint: HealthEndpoint): void {
   // The first check of a lone endpoint follows on this connection (`monitor.ts`).
-  const { endpoints, runtime, sharedMonitoring } = scope.client;
+  const { endpoints, runtime, hooks: { sharedMonitoring } } = scope.client;
   const isLone = endpoints.size === 1 && runtime.background && !sharedMonitoring;
   if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
     return;
   }
   // A read does not wait for the result, and the clients of a store need it even if the session ends first.
-  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring) {
+  if (endpoint.member.role === "replica" && scope.client.hooks.sharedMonitoring) {
     scope.detach(async (own) => void await probe(own, endpoint));
   } else scope.keep(probe(scope, endpoint));
 }

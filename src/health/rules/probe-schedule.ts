@@ -42,15 +42,22 @@ export const JITTER_RATIO = 0.1;
 /** How long the first check waits for the first call's connection, apart from a login that has succeeded (our choice). */
 export const FIRST_CALL_MS = 1_000;
 
-/** The scheduled checks of one endpoint so far. */
+/** The checks of one endpoint so far. */
 export interface ProbeHistory {
-  /** The start of the check under way, and the end of the last one. */
+  /** The start of the scheduled check under way, and the end of the last one. */
   runningSince: number | undefined;
   endedAt: number;
   /** When the endpoint last came into doubt. */
   doubtedAt: number;
   /** When a check was asked for that has not begun yet; `Infinity`: none was. */
   requestedAt: number;
+  /** A check has run for an operator, who cannot wait for further ones. */
+  wasForOperator: boolean;
+  /** Other processes report something else than this one found, so it checks by itself until it has an answer. */
+  isContradicted: boolean;
+  /** When the endpoint last answered any check with a role report, and when one last found it full. */
+  answeredAt: number;
+  foundFullAt: number;
   /** How many calls the endpoint had answered when the last check began. */
   answeredBefore: number;
   /** The factor of the next interval, so that many processes do not check in step. */
@@ -85,6 +92,10 @@ export function noProbes(): ProbeHistory {
     endedAt: -Infinity,
     doubtedAt: -Infinity,
     requestedAt: Infinity,
+    wasForOperator: false,
+    isContradicted: false,
+    answeredAt: -Infinity,
+    foundFullAt: -Infinity,
     answeredBefore: 0,
     jitter: 1,
     runningSince: undefined,

@@ -52,6 +52,7 @@ export interface PipeliningPool {
   readonly generation: number;
   readonly keeps: boolean;
   readonly isClosed: boolean;
+  readonly bulkhead: { quickAt: number };
   readonly pipelines: {
     ended(pipeline: Pipeline): void;
     pauseCoalescing(statements: number): void;

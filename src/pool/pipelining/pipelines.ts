@@ -96,7 +96,8 @@ export class Pipelines {
   }
 
   /** Adds a quick statement that has just arrived to the newest pipeline of its lane; `false`: it needs a connection. */
-  addArrival(member: PipelineMember): boolean {
+  addArrival(member: PipelineMember, now: number): boolean {
+    this.#pool.bulkhead.quickAt = now;
     const isRead = member.lane === "read";
     const pipeline = isRead ? this.#newestOfReads : this.#newestOfWrites;
     if (!pipeline || pipeline.hasAnswered) return false;

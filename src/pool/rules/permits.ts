@@ -44,7 +44,7 @@ export interface Permits {
   reserved: number;
   /** The pool's `max`. */
   most: number;
-  /** The most that were in use at once since it was last read. */
+  /** The most that were in use at once since `restartPeak`. */
   peakInUse: number;
 }
 
@@ -137,6 +137,11 @@ export function mayValidate({ waiting, checking, inUse, allowed }: Permits): boo
 export function countUse(permits: Permits): void {
   permits.inUse++;
   if (permits.inUse > permits.peakInUse) permits.peakInUse = permits.inUse;
+}
+
+/** Begins the next span for which `peakInUse` is measured. */
+export function restartPeak(permits: Permits): void {
+  permits.peakInUse = permits.inUse;
 }
 
 /** How many more connects may be under way, whether they are needed or not. Negative above the limit. */

@@ -24,7 +24,8 @@ const RENEW_RATIO = 0.2;
 export interface Measured {
   readonly member: Member;
   readonly measuredAt: number | undefined;
-  readonly shared: { readonly lagAt: number; readonly probedAt: number };
+  readonly lagAt: number;
+  readonly probes: { readonly answeredAt: number };
 }
 
 /** What only a health check finds out about a candidate: its `load.lagMs`, `load.score` and `load.roundTripMs`. */
@@ -42,7 +43,7 @@ export interface Criteria extends Readonly<Record<Measurement, boolean>> {
  * `maxLagMs` and one interval old.
  */
 export function lagValidUntil(
-  { member, shared, measuredAt }: Measured,
+  { member, lagAt, measuredAt }: Measured,
   maxLagMs: number,
   intervalMs: number,
 ): number {
@@ -54,7 +55,7 @@ export function lagValidUntil(
     intervalMs || WITHOUT_CHECKS_MS,
     measuredAt === undefined && lagMs <= maxLagMs ? STORED_MS : Infinity,
   );
-  return shared.lagAt + graceMs + Math.max(0, maxLagMs - lagMs);
+  return lagAt + graceMs + Math.max(0, maxLagMs - lagMs);
 }
 
 /** Whether the lag is known at that time, or the endpoint has just answered that it cannot tell. */
@@ -91,17 +92,17 @@ export function isDue(
   now: number,
   sleeps: boolean,
 ): boolean {
-  const { member: { load }, measuredAt = -Infinity, shared } = endpoint;
+  const { member: { load }, measuredAt = -Infinity, lagAt, probes } = endpoint;
   const { distance, intervalMs } = criteria;
   if (!isMeasured(endpoint, criteria, now + renewalMs(intervalMs))) return true;
   if (
     needsVitals(endpoint, criteria) &&
-    now - Math.max(measuredAt, shared.lagAt) > (intervalMs || DISTANCE_VALID_MS)
+    now - Math.max(measuredAt, lagAt) > (intervalMs || DISTANCE_VALID_MS)
   ) {
     return true;
   }
   if (sleeps && (load.roundTripMs ?? 0) < WAKING_MS) return false;
-  return distance && now - shared.probedAt > DISTANCE_VALID_MS && peakMs(load, now) === 0;
+  return distance && now - probes.answeredAt > DISTANCE_VALID_MS && peakMs(load, now) === 0;
 }
 
 /** How early a measurement is renewed, and the least time between two attempts at it. */

@@ -68,4 +68,4 @@ export const SLOWER = { read: 2, probe: 3, liveness: 20 } as const;
  * The polling interval while a server may be silent. Callers poll because requests in Workers
  * cannot wake each other.
  */
-export const LOOK_MS = 50;
+export const SILENCE_POLL_MS = 50;

@@ -4,7 +4,7 @@ import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { AlertRule } from "../../../src/observability/rules/alerts.ts";
 import type { Alert, AlertSink } from "../../../src/ports/observer.ts";
-import { checkAlerts } from "../../../src/client/alerting.ts";
+import { checkAlerts } from "../../../src/client/alerts/alerting.ts";
 import { isolate } from "../../../src/health/record-attempt.ts";
 import { closeClient, createClientState } from "../../../src/client/endpoints.ts";
 import { resolveOptions } from "../../../src/options/resolve.ts";

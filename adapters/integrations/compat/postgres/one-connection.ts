@@ -17,7 +17,7 @@ export function reserveOn(session: Session): Promise<ReservedConnection> {
 /** Without the reset, what functions have left in the session stays, as after a usual call. Only on a tag's own client. */
 export function releaseWithoutReset(connection: ReservedConnection): void {
   const host = connection["~transferHost"];
-  if (host.kind === "reserved") host.owner.needsReset = false;
+  if (host.kind === "reserved") host.owner.waiveReset();
   void connection.release();
 }
 

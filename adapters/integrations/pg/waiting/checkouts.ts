@@ -135,10 +135,7 @@ export class Checkouts {
       if (pool.totalCount === 0) client.suspension?.onPause.delete(removeAllIdle);
     });
     const attach = (event: unknown): void => {
-      const suspension = event === "release" ? suspensionOf(client) : undefined;
-      if (suspension === undefined) return;
-      suspension.idleMs = pool.options.idleTimeoutMillis || suspension.idleMs;
-      suspension.attach();
+      if (event === "release") suspensionOf(client)?.attach(pool.options.idleTimeoutMillis);
     };
     if (pool.listenerCount("release") > 2) attach("release");
     (pool as NodeJS.EventEmitter).on("newListener", attach);

@@ -11,6 +11,7 @@ import {
   mayValidate,
   type PermitLimits,
   type Permits,
+  restartPeak,
   sizeOf,
 } from "../../../../src/pool/rules/permits.ts";
 
@@ -143,7 +144,7 @@ describe("permit counters", () => {
     countUse(counts);
     counts.inUse--;
     expect(counts).toMatchObject({ inUse: 1, peakInUse: 2 });
-    counts.peakInUse = counts.inUse;
+    restartPeak(counts);
     countUse(counts);
     expect(counts.peakInUse).toBe(2);
   });

@@ -1,6 +1,6 @@
 /**
- * Hooks of every client: a call that no endpoint can take waits in the wait queue. The capabilities add theirs
- * (`src/entries/all-capabilities.ts`).
+ * The table of hooks, by which a folder calls those above it. Only this file changes it. Every client has the hooks of the
+ * wait queue; the capabilities bring the others (`src/entries/all-capabilities.ts`).
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { waitBeforeSelection, waitWithoutEndpoint } from "../failover/waiting/ch
 import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
 import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
-import type { ClientState } from "./client-state.ts";
+import type { ClientState, Hooks } from "./client-state.ts";
 import { probeAfterCall } from "../health/probes/monitor.ts";
 
 const CALL_HOOKS: CallHooks = {
@@ -38,15 +38,21 @@ const CALL_HOOKS: CallHooks = {
   },
 };
 
-/** The hooks of all capabilities. Of each hook but `ended` only one capability makes use. */
-export function combineHooks(client: ClientState): CallHooks {
+/** The hooks of a new client. Of each hook but `ended` only one capability makes use. */
+export function combineHooks(client: ClientState): Hooks {
   const all = [CALL_HOOKS, ...client.capabilities.map((one) => one.callHooks?.(client) ?? {})];
-  const hooks = Object.assign({}, ...all) as CallHooks; // `CALL_HOOKS` has what is required
+  const hooks = Object.assign({}, ...all) as Hooks; // `CALL_HOOKS` has what is required
   const ending = all.filter((one) => one.ended !== undefined);
-  if (ending.length > 1) {
-    hooks.ended = (scope, operation) => {
+  if (ending.length === 1) return hooks;
+  return {
+    ...hooks,
+    ended(scope, operation) {
       for (const one of ending) one.ended?.(scope, operation);
-    };
-  }
-  return hooks;
+    },
+  };
+}
+
+/** Adds the hooks of a background task that has started. */
+export function addHooks(client: ClientState, hooks: Partial<Hooks> | undefined): void {
+  Object.assign(client.hooks, hooks);
 }

@@ -5,13 +5,13 @@
  * @module
  */
 
-import { isBarred } from "../model/role-event.ts";
-import { isAvailable } from "../observability/rules/alert-metrics.ts";
-import { type AlertRule, isBeyond } from "../observability/rules/alerts.ts";
-import { secondPrimaries } from "../topology/rules/rejoin-status.ts";
-import { evidenceFor, isDownReplica, readMetrics } from "./alert-readings.ts";
-import type { ClientState } from "./client-state.ts";
-import type { EndpointStats, Stats } from "./stats-types.ts";
+import { isBarred } from "../../model/role-event.ts";
+import { isAvailable } from "../../observability/rules/alert-metrics.ts";
+import { type AlertRule, isBeyond } from "../../observability/rules/alerts.ts";
+import { secondPrimaries } from "../../topology/rules/rejoin-status.ts";
+import { evidenceFor, isDownReplica, readMetrics } from "./readings.ts";
+import type { ClientState } from "../client-state.ts";
+import type { EndpointStats, Stats } from "../stats-types.ts";
 
 /** For each firing rule its text, and the servers that it is about. */
 export function alertMessages(

@@ -4,26 +4,20 @@
  * @module
  */
 
-import { STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
-import { ALERT_RULE_NUMBERS } from "../model/generated/defaults.ts";
-import type { SentAlert } from "../model/shared-state.ts";
-import { ownFiring } from "../observability/alert-state.ts";
-import type { AlertMetricName, AlertMetrics } from "../observability/rules/alert-metrics.ts";
-import { type AlertRule, changeFor, isBeyond } from "../observability/rules/alerts.ts";
-import { claimFinding, claimIfDue, lastClaim, STATISTICS } from "../sharing/alert-claims.ts";
-import { RECOVERY_MS, sharedFiring, STALE_MS } from "../sharing/shared-alerts.ts";
-import { isFresh, isStoreWell, isStrong } from "../sharing/shared-state.ts";
-import {
-  alarmingMs,
-  detailsOf,
-  evidenceFor,
-  OF_ONE_PROCESS,
-  readMetrics,
-} from "./alert-readings.ts";
-import type { ClientState, EndpointState } from "./client-state.ts";
-import { UNCONFIRMED_MS } from "./firing-alerts.ts";
-import { readStats } from "./statistics.ts";
-import type { Stats } from "./stats-types.ts";
+import { STOPPED_AFTER_MS } from "../../health/rules/replication-lag.ts";
+import { ALERT_RULE_NUMBERS } from "../../model/generated/defaults.ts";
+import type { SentAlert } from "../../model/shared-state.ts";
+import type { AlertMetricName, AlertMetrics } from "../../observability/rules/alert-metrics.ts";
+import { type AlertRule, changeFor, isBeyond } from "../../observability/rules/alerts.ts";
+import { claimFinding, claimIfDue, lastClaim, STATISTICS } from "../../sharing/alert-claims.ts";
+import { RECOVERY_MS, sharedFiring, STALE_MS } from "../../sharing/shared-alerts.ts";
+import { isFresh, isStoreWell, isStrong } from "../../sharing/shared-state.ts";
+import { alarmingMs, detailsOf, evidenceFor, OF_ONE_PROCESS, readMetrics } from "./readings.ts";
+import type { ClientState, EndpointState } from "../client-state.ts";
+import { UNCONFIRMED_MS } from "./firing.ts";
+import { readStats } from "../statistics.ts";
+import type { Stats } from "../stats-types.ts";
+import { ownFiring } from "./state.ts";
 
 /** Findings with a date: any client can tell when their alert is due. */
 const DATED: readonly AlertMetricName[] = ["stoppedReplicas", "historyChanges"];
@@ -125,12 +119,14 @@ function holdsForAll({ endpoints }: ClientState, of: AlertMetricName): boolean {
   const all = [...endpoints.values()];
   if (of === "stoppedReplicas" || of === "highestLagMs") return all.every(keepsUp);
   if (of !== "secondPrimaries") return of === "historyChanges";
-  return all.every(({ member: { role }, downSince }) =>
+  return all.every(({ member: { role }, shared: { downSince } }) =>
     role === "primary" || role === "replica" || downSince !== undefined
   );
 }
 
-function keepsUp({ member: { role, load }, downSince, applyDelayMs = 0 }: EndpointState): boolean {
+function keepsUp(
+  { member: { role, load }, shared: { downSince }, applyDelayMs = 0 }: EndpointState,
+): boolean {
   return role === "primary" || downSince !== undefined ||
     (load.lagMs ?? Infinity) < STOPPED_AFTER_MS + applyDelayMs;
 }

@@ -4,19 +4,23 @@
  * @module
  */
 
-import { stoppedMs } from "../health/rules/replication-lag.ts";
-import { statusOf } from "../health/server-status.ts";
-import { failureOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
+import { stoppedMs } from "../../health/rules/replication-lag.ts";
+import { statusOf } from "../../health/server-status.ts";
+import { failureOf, refusalOf, refusedLogin } from "../../health/unavailable-reason.ts";
 import {
   type AlertMetricName,
   type AlertMetrics,
   alertMetricsOf,
-} from "../observability/rules/alert-metrics.ts";
-import { type AlertChange, type AlertRule, namesServers } from "../observability/rules/alerts.ts";
-import { countsAsPrimary, countsAsReplica, RECOVERY_MS } from "../sharing/shared-alerts.ts";
-import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
-import type { ClientState, EndpointState } from "./client-state.ts";
-import type { Stats } from "./stats-types.ts";
+} from "../../observability/rules/alert-metrics.ts";
+import {
+  type AlertChange,
+  type AlertRule,
+  namesServers,
+} from "../../observability/rules/alerts.ts";
+import { countsAsPrimary, countsAsReplica, RECOVERY_MS } from "../../sharing/shared-alerts.ts";
+import { secondPrimaries, stillPrimary } from "../../topology/rules/rejoin-status.ts";
+import type { ClientState, EndpointState } from "../client-state.ts";
+import type { Stats } from "../stats-types.ts";
 
 /**
  * How long a change of history is alarming (our choice): several checks of a scheduler that runs
@@ -56,13 +60,15 @@ export function evidenceFor(
   // Only a client that knew the history before sees it change.
   if (value === 0 && of === "historyChanges") return undefined;
   if (value === 0 && of === "secondPrimaries" && all.some(mayBeSecondPrimary)) return undefined;
-  const isUnmeasured = ({ member, downSince }: EndpointState): boolean =>
+  const isUnmeasured = ({ member, shared: { downSince } }: EndpointState): boolean =>
     member.role === "replica" && member.load.lagMs === undefined && downSince === undefined;
   if (value === 0 && of === "highestLagMs" && all.some(isUnmeasured)) return undefined;
   return Number.isNaN(value) ? undefined : value;
 }
 
-function mayBeSecondPrimary({ member, mayBeOutdated, downSince }: EndpointState): boolean {
+function mayBeSecondPrimary(
+  { member, mayBeOutdated, shared: { downSince } }: EndpointState,
+): boolean {
   return !member.said && !member.absence && downSince === undefined &&
     (mayBeOutdated || member.role === "outdated" || member.role === "unknown");
 }
@@ -86,7 +92,7 @@ export function alarmingMs(
 }
 
 function isUnsettled(
-  { downSince, suspicion, shared: { changes: [last] } }: EndpointState,
+  { shared: { downSince, suspicion, changes: [last] } }: EndpointState,
 ): boolean {
   return downSince !== undefined || suspicion !== undefined ||
     (last !== undefined && last.agoMs < RECOVERY_MS);

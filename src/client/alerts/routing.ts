@@ -4,22 +4,22 @@
  * @module
  */
 
-import { AlertDelivery } from "../observability/alert-delivery.ts";
-import type { Recipient, SharedAlert } from "../observability/alert-state.ts";
-import type { AlertMetricName } from "../observability/rules/alert-metrics.ts";
-import type { AlertChange } from "../observability/rules/alerts.ts";
-import { claimDelivery, claimFinding, claimIfDue, lastClaim } from "../sharing/alert-claims.ts";
-import { sinkNames } from "../sharing/rules/identity/sink-name.ts";
+import { AlertDelivery } from "../../observability/alert-delivery.ts";
+import type { Recipient, SharedAlert } from "../../observability/alert-queues.ts";
+import type { AlertMetricName } from "../../observability/rules/alert-metrics.ts";
+import type { AlertChange } from "../../observability/rules/alerts.ts";
+import { claimDelivery, claimFinding, claimIfDue, lastClaim } from "../../sharing/alert-claims.ts";
+import { sinkNames } from "../../sharing/rules/identity/sink-name.ts";
 import {
   countsAsPrimary,
   outageAlerts,
   RECOVERY_MS,
   sharedFiring,
-} from "../sharing/shared-alerts.ts";
-import type { SharedState } from "../sharing/state.ts";
-import { alarmingMs, OF_ONE_PROCESS } from "./alert-readings.ts";
-import { claimDatedAlerts } from "./alert-record.ts";
-import type { ClientState } from "./client-state.ts";
+} from "../../sharing/shared-alerts.ts";
+import type { SharedState } from "../../sharing/state.ts";
+import { alarmingMs, OF_ONE_PROCESS } from "./readings.ts";
+import { claimDatedAlerts } from "./record.ts";
+import type { ClientState, Hooks } from "../client-state.ts";
 
 /** Emits a change that this process has found, and sends it unless another process does. */
 export function raise(
@@ -63,7 +63,7 @@ function isLeftToStore(client: ClientState, { rule, endpoint }: AlertChange): bo
     const [last] = one.shared.changes;
     const isJustBack = last?.change === "back" && last.agoMs < RECOVERY_MS;
     if (isJustBack && (isSubject || (isEffect && hasNoCalls))) return true;
-    const since = one.downSince ?? one.suspicion?.since;
+    const since = one.shared.downSince ?? one.shared.suspicion?.since;
     return (isSubject || isEffect) && since !== undefined &&
       (hasNoCalls || since < (usage?.startedAt ?? since));
   });
@@ -76,7 +76,7 @@ function followsFromOutage(rule: string, isPrimary: boolean): boolean {
 }
 
 /** Has this client's alerts claimed in the store, and those that follow from each snapshot. */
-export function shareAlerts(client: ClientState, sharedState: SharedState): void {
+export function shareAlerts(client: ClientState, sharedState: SharedState): Partial<Hooks> {
   const { alerting, settings, runtime } = client;
   const names = sinkNames(settings.alerts.deliver);
   alerting.sinks = alerting.deliveries.map((delivery, i) => ({ name: names[i] ?? "", delivery }));
@@ -87,9 +87,11 @@ export function shareAlerts(client: ClientState, sharedState: SharedState): void
     if (alert.after !== undefined) emit(client, change);
     delivery.take(change);
   }, runtime.clock);
-  client.afterSnapshot = () => {
-    for (const alert of outageAlerts(client)) claimIfDue(client, alert, alerting.sinks);
-    claimDatedAlerts(client);
+  return {
+    afterSnapshot() {
+      for (const alert of outageAlerts(client)) claimIfDue(client, alert, alerting.sinks);
+      claimDatedAlerts(client);
+    },
   };
 }
 

@@ -5,16 +5,16 @@
  * @module
  */
 
-import { ALERT_RULE_NUMBERS } from "../model/generated/defaults.ts";
-import { ownFiring } from "../observability/alert-state.ts";
-import type { AlertMetrics } from "../observability/rules/alert-metrics.ts";
-import { type AlertRule, isBeyond } from "../observability/rules/alerts.ts";
-import { lastClaim, STATISTICS } from "../sharing/alert-claims.ts";
-import { sharedFiring } from "../sharing/shared-alerts.ts";
-import { alertMessages } from "./alert-messages.ts";
-import { alarmingMs, evidenceFor, HISTORY_ALERT_MS, readMetrics } from "./alert-readings.ts";
-import type { ClientState } from "./client-state.ts";
-import type { Stats } from "./stats-types.ts";
+import { ALERT_RULE_NUMBERS } from "../../model/generated/defaults.ts";
+import type { AlertMetrics } from "../../observability/rules/alert-metrics.ts";
+import { type AlertRule, isBeyond } from "../../observability/rules/alerts.ts";
+import { lastClaim, STATISTICS } from "../../sharing/alert-claims.ts";
+import { sharedFiring } from "../../sharing/shared-alerts.ts";
+import { alertMessages } from "./messages.ts";
+import { alarmingMs, evidenceFor, HISTORY_ALERT_MS, readMetrics } from "./readings.ts";
+import type { ClientState } from "../client-state.ts";
+import type { Stats } from "../stats-types.ts";
+import { ownFiring } from "./state.ts";
 
 /** How long an alert is shown that a client can neither confirm nor refute, such as a change of history. */
 export const UNCONFIRMED_MS: number = HISTORY_ALERT_MS;

@@ -4,29 +4,30 @@
  * @module
  */
 
-import { backgroundTimer } from "../async/background.ts";
-import { allDelivered, ownFiring } from "../observability/alert-state.ts";
-import type { AlertMetrics } from "../observability/rules/alert-metrics.ts";
-import { QUIET, stepAlerts } from "../observability/rules/alerts.ts";
-import { detailsOf, isDownReplica, readMetrics } from "./alert-readings.ts";
-import { recordAlerts } from "./alert-record.ts";
-import { raise, shareAlerts } from "./alert-routing.ts";
-import type { ClientState } from "./client-state.ts";
-import { readStats } from "./statistics.ts";
+import { backgroundTimer } from "../../async/background.ts";
+import { allDelivered } from "../../observability/alert-queues.ts";
+import type { AlertMetrics } from "../../observability/rules/alert-metrics.ts";
+import { QUIET, stepAlerts } from "../../observability/rules/alerts.ts";
+import { detailsOf, isDownReplica, readMetrics } from "./readings.ts";
+import { recordAlerts } from "./record.ts";
+import { raise, shareAlerts } from "./routing.ts";
+import type { ClientState, Hooks } from "../client-state.ts";
+import { readStats } from "../statistics.ts";
+import { ownFiring } from "./state.ts";
 
 /** Starts the timer, if the runtime allows work between requests. */
-export function startAlerting(client: ClientState): void {
+export function startAlerting(client: ClientState): Partial<Hooks> {
   const { sharedState, settings, runtime } = client;
-  if (settings.alerts.rules.length === 0) return;
-  if (sharedState) shareAlerts(client, sharedState);
+  if (settings.alerts.rules.length === 0) return {};
   if (runtime.background) schedule(client);
+  return sharedState ? shareAlerts(client, sharedState) : {};
 }
 
 function schedule(client: ClientState): void {
   if (client.closed) return;
   const { alerting, runtime: { clock }, settings: { alerts: { intervalMs } } } = client;
   const dueAt = clock.now() + intervalMs;
-  alerting.nextLook = backgroundTimer(client.runtime, intervalMs, () => {
+  alerting.timer = backgroundTimer(client.runtime, intervalMs, () => {
     alerting.blockedMs += Math.max(0, clock.now() - dueAt);
     void checkAlerts(client);
     schedule(client);
