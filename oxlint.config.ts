@@ -52,7 +52,6 @@ const config: OxlintConfig = {
         "test/system/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
         "bench/workloads/pages-worker.ts",
-        "bench/requests/requests-worker.ts",
         "bench/worker/programs/*-worker.ts",
         "examples/**/worker.ts",
         "examples/next/app/*.tsx",

@@ -1,5 +1,5 @@
 /**
- * The `accounts` table and the primary-key lookup that most benchmarks run.
+ * The `accounts` table and the primary-key lookup that several benchmarks run.
  *
  * @module
  */
@@ -7,17 +7,13 @@
 import type { ClusterNode } from "../test/support/cluster/mod.ts";
 
 /** The number of accounts. Keys run from 1 to `ROWS`. */
-export const ROWS = 100_000;
+const ROWS = 100_000;
 
 /** An account's balance is its key modulo this number, which lets callers detect a wrong row. */
-export const BALANCES = 1_000;
+const BALANCES = 1_000;
 
 /** The primary-key lookup that the contestants run. */
 export const TEXT = "select abalance from accounts where aid = $1";
-
-/** The lookup, delayed by `SLOW_MS`. A view hides the delay, so no client can infer it from the SQL text. */
-export const SLOW_TEXT = "select abalance from slow_accounts where aid = $1";
-export const SLOW_MS = 50;
 
 /** A result row of the lookup. */
 export interface AccountRow {
@@ -34,14 +30,11 @@ export function checkBalance(aid: number, balance: number | undefined): void {
   if (balance !== aid % BALANCES) throw new Error(`Account ${aid}: got ${balance}`);
 }
 
-/** Creates and fills the table, and creates its slow view. */
+/** Creates and fills the table. */
 export async function fillAccounts(primary: ClusterNode): Promise<void> {
   await primary.query("create table accounts (aid int primary key, abalance int not null)");
   await primary.query(
     `insert into accounts select n, n % ${BALANCES} from generate_series(1, ${ROWS}) n`,
-  );
-  await primary.query(
-    `create view slow_accounts as select accounts.* from accounts, pg_sleep(${SLOW_MS / 1_000})`,
   );
   await primary.query("vacuum analyze accounts");
 }

@@ -11,29 +11,18 @@ import { SECTIONS } from "./workloads/sections.ts";
 /** The name of a benchmark, as given to `--only`. */
 export type BenchmarkName =
   | "core"
-  | "throughput"
   | "slow"
-  | "pool"
-  | "away"
-  | "fleet"
   | "edge"
   | "worker"
   | "startup"
   | "workloads"
   | "restart"
   | "failover"
-  | "sessions"
-  | "requests"
-  | "streams"
-  | "http";
+  | "streams";
 
-/**
- * Filters for the benchmarks `throughput`, `workloads`, `streams` and `http`. An absent filter selects the default set.
- */
+/** Filters for the benchmarks `workloads` and `streams`. An absent filter selects the default set. */
 export interface BenchFilters {
   readonly runtimes?: readonly Runtime[] | undefined;
-  readonly callers?: readonly number[] | undefined;
-  readonly workloads?: readonly ("plain" | "mixed")[] | undefined;
   readonly sections?: readonly string[] | undefined;
 }
 
@@ -55,21 +44,14 @@ export type BenchCommand =
 /** Every benchmark, in the order in which they run. */
 export const PARTS: readonly BenchmarkName[] = [
   "core",
-  "throughput",
   "slow",
-  "pool",
-  "away",
-  "fleet",
   "edge",
   "worker",
   "startup",
   "workloads",
   "restart",
   "failover",
-  "sessions",
-  "requests",
   "streams",
-  "http",
 ];
 
 const SECTION_IDS = SECTIONS.map(({ id }) => id);
@@ -80,15 +62,8 @@ Compares holdfast with its alternatives:
 
   core        microseconds that holdfast's core adds to a query over a connector that does nothing,
               beside cockatiel and opossum
-  throughput  selects by primary key on Node, Deno and Bun, beside postgres.js, pg, Bun.sql and the wire itself:
-              rate, latency, CPU time, memory; and their p99 when one statement in a hundred takes 50 ms
   slow        reads from three replicas one of which responds 50 ms late, with each balancing
               strategy, beside a plain round robin
-  pool        1,000 callers on 10 connections: rate, waiting, memory, beside postgres.js and pg
-  away        time from a replica's SIGKILL or SIGSTOP until no read goes there, beside what a round
-              robin over pg pools and postgres.js with several hosts do
-  fleet       1 to 10,000 isolates on virtual time while a replica is down: calls to their store,
-              health checks, time to avoid the replica and to use it again, with and without shared state
   edge        requests to a Worker (workerd) whose database is 12 ms away: by a connection per request,
               a pool object, Neon's HTTP
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
@@ -102,22 +77,16 @@ Compares holdfast with its alternatives:
               with a Durable Object, KV and no store, beside pg and postgres.js
   failover    time from the primary's SIGKILL or SIGSTOP to the next acknowledged write, and the pause of
               a planned switchover, beside pgpool-II and postgres.js with several hosts
-  sessions    requests that write and read what they wrote, from replicas a little behind: by a session's
-              bookmark, by reading from the primary for a while, by neither
-  requests    POST /query of the HTTP API on Node and in workerd, beside a bare route of Hono over postgres.js
   streams     ten million rows streamed, copied in and copied out: rate and memory, beside postgres.js and
               pg-copy-streams; also with a slow consumer, and beside one million
-  http        CPU time per call to Neon and PlanetScale by HTTP, beside their own drivers
 
-All but core, fleet and http start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their
-range. Everything takes about an hour.
+All but core start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their range.
+Everything takes up to an hour.
 
   --json          print one JSON object at the end and nothing else
   --quick         fewer and shorter rounds: a smoke test, too noisy to quote
   --only <part>   one of the parts above; may be given several times
-  --runtime <r>   throughput, workloads, streams and http: node, deno or bun; may be given several times
-  --callers <n>   throughput: instead of 1, 32, 100 and 1000; may be given several times
-  --workload <w>  throughput: plain (quick statements alone) or mixed (slow ones among them)
+  --runtime <r>   workloads and streams: node, deno or bun; may be given several times
   --section <s>   workloads: one of these; may be given several times
                   ${SECTION_IDS.join(", ")}
   --help          this text
@@ -135,8 +104,6 @@ export function parse(argv: readonly string[]): BenchCommand {
         quick: { type: "boolean", default: false },
         only: { type: "string", multiple: true },
         runtime: { type: "string", multiple: true },
-        callers: { type: "string", multiple: true },
-        workload: { type: "string", multiple: true },
         section: { type: "string", multiple: true },
         help: { type: "boolean", short: "h", default: false },
       },
@@ -147,8 +114,6 @@ export function parse(argv: readonly string[]): BenchCommand {
       quick: values.quick,
       parts: selectValues("--only", values.only?.map(resolveAlias), PARTS) ?? PARTS,
       runtimes: selectValues("--runtime", values.runtime, RUNTIMES),
-      callers: values.callers?.map(callerCount),
-      workloads: selectValues("--workload", values.workload, ["plain", "mixed"]),
       sections: selectValues("--section", values.section, SECTION_IDS),
     };
     return { kind: "run", options };
@@ -173,9 +138,4 @@ function selectValues<T extends string>(
 /** Resolves `cold`, an alias of the `worker` benchmark. */
 function resolveAlias(value: string): string {
   return value === "cold" ? "worker" : value;
-}
-
-function callerCount(value: string): number {
-  if (/^[1-9]\d*$/.test(value)) return Number(value);
-  throw new Error(`--callers is ${JSON.stringify(value)}, but must be a whole number from 1`);
 }

@@ -15,13 +15,11 @@ export interface ReadRecord {
   readonly end: "answered" | "failed" | "unanswered";
   /** The endpoint that served the read, if the client reports it. */
   readonly servedBy?: string | undefined;
-  /** The number of attempts, if the client reports it. */
-  readonly attempts?: number;
   readonly error?: string;
 }
 
 /** The routing details that a client reports for a successful read. */
-export type ReadRouting = Pick<ReadRecord, "servedBy" | "attempts">;
+export type ReadRouting = Pick<ReadRecord, "servedBy">;
 
 /** A clock and an interval timer, which tests replace with virtual time. */
 export interface Ticker {

@@ -8,30 +8,17 @@ import { cpus, loadavg } from "node:os";
 import process from "node:process";
 import { whyNoCluster } from "../test/support/cluster/mod.ts";
 import { type BenchmarkName, type BenchOptions, HELP, parse } from "./args.ts";
-import { type AwayEffort, measureAway } from "./away/measure.ts";
-import { awayReport } from "./away/report.ts";
-import { type CoreEffort, measureCore } from "./core.ts";
+import { type CoreEffort, measureCore } from "./core/measure.ts";
 import { type EdgeEffort, measureEdge } from "./edge/measure.ts";
 import { edgeReport } from "./edge/report.ts";
 import { type FailoverEffort, measureFailover } from "./failover/measure.ts";
 import { failoverReport } from "./failover/report.ts";
-import { type FleetEffort, measureFleets } from "./fleet/measure.ts";
-import { fleetReport } from "./fleet/report.ts";
-import { type HttpEffort, measureHttp } from "./http/measure.ts";
-import { measurePool, type PoolEffort } from "./pool/measure.ts";
-import { poolReport } from "./pool/report.ts";
 import { type BenchReports, benchResult, isComplete, reportLines } from "./report.ts";
-import { measureRequests, type RequestsEffort } from "./requests/measure.ts";
-import { requestsReport } from "./requests/report.ts";
 import { measureRestart, type RestartEffort } from "./restart/measure.ts";
 import { measureSlow, type SlowEffort } from "./slow/measure.ts";
-import { measureSessions, type SessionsEffort } from "./sessions/measure.ts";
-import { sessionsReport } from "./sessions/report.ts";
 import { slowReport } from "./slow/report.ts";
 import { measureStartup, type StartupEffort } from "./startup/measure.ts";
 import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
-import { measureThroughput, type ThroughputEffort } from "./throughput/measure.ts";
-import { throughputReport } from "./throughput/report.ts";
 import { measureWorker, type WorkerEffort } from "./worker/measure.ts";
 import { workerReport } from "./worker/report.ts";
 import { measureWorkloads, type WorkloadsEffort } from "./workloads/measure.ts";
@@ -39,71 +26,46 @@ import { measureWorkloads, type WorkloadsEffort } from "./workloads/measure.ts";
 /** The run size of each benchmark. */
 interface Efforts {
   readonly core: CoreEffort;
-  readonly throughput: ThroughputEffort;
   readonly slow: SlowEffort;
-  readonly pool: PoolEffort;
-  readonly away: AwayEffort;
-  readonly fleet: FleetEffort;
   readonly edge: EdgeEffort;
   readonly worker: WorkerEffort;
   readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
   readonly restart: RestartEffort;
   readonly failover: FailoverEffort;
-  readonly sessions: SessionsEffort;
-  readonly requests: RequestsEffort;
   readonly streams: StreamsEffort;
-  readonly http: HttpEffort;
 }
 
 /** Turns are as short as possible, so that background load affects all contestants equally. */
 const FULL: Efforts = {
   core: { rounds: 25, calls: 20_000 },
-  throughput: { rounds: 21, mixedRounds: 9, warmUpAnswers: 50_000, turnMs: 300 },
   slow: { rounds: 3, warmUpMs: 500, fastMs: 1_000, slowMs: 4_000 },
-  pool: { rounds: 5, warmUpMs: 1_000, turnMs: 2_000 },
-  away: { rounds: 5, warmUpMs: 500, watchMs: 5_000 },
-  fleet: { rounds: 3, sizes: [1, 10, 100, 1_000, 10_000] },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3 },
   startup: { rounds: 36 },
   workloads: { rounds: 11, warmUpMs: 400, turnMs: 120, memoryMs: 400 },
   restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
-  sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
-  requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },
   streams: { rounds: 11, rows: 1_000_000 },
-  http: { rounds: 151, warmUpRounds: 150 },
 };
 const QUICK: Efforts = {
   core: { rounds: 5, calls: 5_000 },
-  throughput: { rounds: 3, mixedRounds: 1, warmUpAnswers: 3_000, turnMs: 150 },
   slow: { rounds: 1, warmUpMs: 500, fastMs: 500, slowMs: 1_000 },
-  pool: { rounds: 1, warmUpMs: 500, turnMs: 500 },
-  away: { rounds: 1, warmUpMs: 500, watchMs: 4_000 },
-  fleet: { rounds: 1, sizes: [1, 10, 100] },
   edge: { rounds: 1, requests: 5, warmUps: 2 },
   worker: { rounds: 3, countedRounds: 1 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpMs: 10, turnMs: 30, memoryMs: 30 },
   restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
   failover: { rounds: 2, slowRounds: 1, warmUpMs: 700, watchMs: 8_000 },
-  sessions: { rounds: 1, warmUpMs: 300, turnMs: 500 },
-  requests: { rounds: 1, warmUpMs: 300, turnMs: 500 },
   streams: { rounds: 1, rows: 20_000 },
-  http: { rounds: 3, warmUpRounds: 2 },
 };
-
-/** The benchmarks that need no PostgreSQL server. */
-const WITHOUT_DATABASE: readonly BenchmarkName[] = ["core", "fleet", "http"];
 
 /** The delay before a forced exit: a driver that has lost its server can keep the process alive forever. */
 const LINGER_MS = 5_000;
 
 async function main(options: BenchOptions): Promise<number> {
-  const missing = options.parts.some((part) => !WITHOUT_DATABASE.includes(part))
-    ? whyNoCluster()
-    : undefined;
+  const needsDatabase = options.parts.some((part) => part !== "core");
+  const missing = needsDatabase ? whyNoCluster() : undefined;
   if (missing !== undefined) {
     console.error(missing);
     return 1;
@@ -128,22 +90,14 @@ async function main(options: BenchOptions): Promise<number> {
 
 /** Runs the selected benchmarks sequentially, in the order of the help text. */
 async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchReports> {
-  const { core, throughput, slow, pool, away, fleet, edge, worker, failover } = efforts;
-  const { sessions, requests, http } = efforts;
+  const { core, slow, edge, worker, failover } = efforts;
   const when = <T>(
     part: BenchmarkName,
     measured: () => Promise<T> | T,
   ): Promise<T> | T | undefined => options.parts.includes(part) ? measured() : undefined;
   return {
     core: await when("core", async () => ({ ...core, ...await measureCore(core) })),
-    throughput: await when(
-      "throughput",
-      async () => throughputReport(throughput, await measureThroughput(throughput, options)),
-    ),
     slow: await when("slow", async () => slowReport(slow, await measureSlow(slow))),
-    pool: await when("pool", async () => poolReport(pool, await measurePool(pool))),
-    away: await when("away", async () => awayReport(away, await measureAway(away))),
-    fleet: await when("fleet", () => fleetReport(fleet, measureFleets(fleet))),
     edge: await when("edge", async () => edgeReport(edge, await measureEdge(edge))),
     worker: await when("worker", async () => workerReport(worker, await measureWorker(worker))),
     startup: await when("startup", () => measureStartup(efforts.startup)),
@@ -153,16 +107,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
       "failover",
       async () => failoverReport(failover, await measureFailover(failover)),
     ),
-    sessions: await when(
-      "sessions",
-      async () => sessionsReport(sessions, await measureSessions(sessions)),
-    ),
-    requests: await when(
-      "requests",
-      async () => requestsReport(requests, await measureRequests(requests)),
-    ),
     streams: await when("streams", () => measureStreams(efforts.streams, options)),
-    http: await when("http", async () => ({ ...http, cases: await measureHttp(http, options) })),
   };
 }
 

@@ -4,23 +4,28 @@
  * @module
  */
 
-import type { AwayJob } from "../away/turn.ts";
 import type { FailoverJob } from "../failover/turn.ts";
-import type { PoolJob } from "../pool/turn.ts";
 import type { SlowJob } from "../slow/turn.ts";
 
 /** The parameters of one contestant's turn. */
-export type Job = SlowJob | PoolJob | AwayJob | FailoverJob;
+export type Job = SlowJob | FailoverJob;
+
+/** A server of the cluster. */
+export interface ClusterServer {
+  readonly id: string;
+  readonly url: string;
+  readonly role: "primary" | "replica";
+}
 
 /**
- * Reports that the child has reached a checkpoint at which the parent must act, for example by killing a server.
- * Resolves to the instant at which the parent acted.
+ * Reports the end of the warm-up, at which the parent acts, for example by killing a server. Resolves to the instant
+ * at which the parent acted.
  */
-export type Reached<P extends string = string> = (point: P) => Promise<number>;
+export type ReportWarm = () => Promise<number>;
 
 /** A message from the child to the parent. */
 export type FromChild =
-  | { readonly kind: "reached"; readonly point: string }
+  | { readonly kind: "warm" }
   | { readonly kind: "done"; readonly sample: unknown }
   | { readonly kind: "failed"; readonly error: string };
 

@@ -5,9 +5,7 @@
  */
 
 import process from "node:process";
-import { awayTurn } from "../away/turn.ts";
 import { failoverTurn } from "../failover/turn.ts";
-import { poolTurn } from "../pool/turn.ts";
 import { slowTurn } from "../slow/turn.ts";
 import type { FromChild, Job, ToChild } from "./job.ts";
 
@@ -17,23 +15,19 @@ function send(message: FromChild): void {
   process.send?.(message);
 }
 
-function reached(point: string): Promise<number> {
+function reportWarm(): Promise<number> {
   return new Promise((resolve) => {
     resume = resolve;
-    send({ kind: "reached", point });
+    send({ kind: "warm" });
   });
 }
 
 function turn(job: Job): Promise<unknown> {
   switch (job.part) {
     case "slow":
-      return slowTurn(job, reached);
-    case "pool":
-      return poolTurn(job, reached);
-    case "away":
-      return awayTurn(job, reached);
+      return slowTurn(job, reportWarm);
     case "failover":
-      return failoverTurn(job, reached);
+      return failoverTurn(job, reportWarm);
     default:
       return job satisfies never;
   }

@@ -12,8 +12,8 @@ import type { FromChild, Job, ToChild } from "./job.ts";
 export interface ChildOptions {
   /** The time after which the child is killed and the turn fails. */
   readonly deadlineMs: number;
-  /** Called when the child reaches a checkpoint. The child waits for the returned instant before it continues. */
-  readonly reached?: (point: string) => Promise<number> | number;
+  /** Called when the child has warmed up. The child waits for the returned instant before it continues. */
+  readonly onWarm: () => Promise<number> | number;
 }
 
 /** How much of the end of the child's stderr is included in an error message. */
@@ -21,10 +21,10 @@ const MAX_STDERR_CHARS = 500;
 
 /** Runs one turn and returns its sample, of type `S`. The child has exited when the promise settles. */
 export async function runInChild<S>(job: Job, options: ChildOptions): Promise<S> {
-  const { deadlineMs, reached = () => 0 } = options;
+  const { deadlineMs, onWarm } = options;
   const child = fork(join(import.meta.dirname, "main.ts"), [], {
-    // The `pool` benchmark forces a garbage collection before it measures memory.
-    execArgv: ["--expose-gc"],
+    // The parent's flags, such as a test runner's, must not affect the contestant.
+    execArgv: [],
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
   const closed = new Promise<void>((resolve) => child.once("close", () => resolve()));
@@ -46,8 +46,8 @@ export async function runInChild<S>(job: Job, options: ChildOptions): Promise<S>
       });
       child.on("message", (message: FromChild) => {
         switch (message.kind) {
-          case "reached":
-            Promise.resolve(message.point).then(reached)
+          case "warm":
+            Promise.resolve().then(onWarm)
               .then((at) => send({ kind: "goOn", at })).catch(reject);
             break;
           case "done":

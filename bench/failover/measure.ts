@@ -12,7 +12,7 @@ import {
   startCluster,
 } from "../../test/support/cluster/mod.ts";
 import { runInChild } from "../child/run-in-child.ts";
-import type { ClusterServer } from "../contestants/readers.ts";
+import type { ClusterServer } from "../child/job.ts";
 import { instant } from "../instant.ts";
 import { type Contestant, interleave, type Tally } from "../rounds.ts";
 import { startPgpool, whyNoPgpool } from "./pgpool.ts";
@@ -118,7 +118,7 @@ async function measure(
   let promoting: Promise<void> | undefined;
   const turn = await runInChild<FailoverTurn>(job, {
     deadlineMs: warmUpMs + watchMs + WRITE_TIMEOUT_MS + PROCESS_OVERHEAD_MS,
-    reached: () => {
+    onWarm: () => {
       if (promotedBy === "a script") promoting = promoteLater(candidate);
       return signalPrimary(primary, event);
     },

@@ -6,8 +6,7 @@
 
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Reached } from "../child/job.ts";
-import type { ClusterServer } from "../contestants/readers.ts";
+import type { ClusterServer, ReportWarm } from "../child/job.ts";
 import { instant } from "../instant.ts";
 import { type WriteMode, type Writer, writerOf } from "./writers.ts";
 
@@ -53,7 +52,7 @@ const SETTLED_MS = 300;
 /** Writes before and after the signal, until every caller has recovered or `watchMs` has passed. */
 export async function failoverTurn(
   job: FailoverJob,
-  reached: Reached<"warm">,
+  reportWarm: ReportWarm,
 ): Promise<FailoverTurn> {
   const kind = writerOf(job.name);
   let crashes = 0;
@@ -67,7 +66,7 @@ export async function failoverTurn(
   );
   const working = Promise.all(callers.map((caller) => caller.work()));
   await sleep(job.warmUpMs);
-  const signalledAt = await reached("warm");
+  const signalledAt = await reportWarm();
   const switching = job.switchover === undefined
     ? undefined
     : writer.switchover?.(job.switchover.from, job.switchover.to);

@@ -11,12 +11,12 @@ import {
   type TcpProxy,
 } from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
+import type { ClusterServer } from "../child/job.ts";
 import { runInChild } from "../child/run-in-child.ts";
-import type { ClusterServer, ReaderKind } from "../contestants/readers.ts";
 import { type Figure, figureBeside, figureOf, firstErrorOf } from "../figure.ts";
 import { instant } from "../instant.ts";
 import { type Contestant, interleave, type Tally } from "../rounds.ts";
-import { SLOW_READERS } from "./contestants.ts";
+import { type ReaderKind, SLOW_READERS } from "./contestants.ts";
 import { SLOW_GRACE_MS, type SlowSample } from "./turn.ts";
 
 /** The delay added to the slow replica's responses. */
@@ -141,7 +141,7 @@ function contestantOf(
           slowMs,
         }, {
           deadlineMs: warmUpMs + fastMs + slowMs + SLOW_GRACE_MS + SPARE_MS,
-          reached: async () => {
+          onWarm: async () => {
             await proxy?.behave({ kind: "delay", ms: SLOWED_BY_MS });
             return instant();
           },

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { READER_CONNECTIONS } from "../contestants/readers.ts";
+import { READER_CONNECTIONS } from "./contestants.ts";
 import type { Figure } from "../figure.ts";
 import { brief, faults, legendLines, NAME_WIDTH, show } from "../text.ts";
 import { SLOW_LEGEND, SLOW_PER_SECOND, SLOWED_BY_MS } from "./measure.ts";

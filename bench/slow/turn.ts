@@ -6,8 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Arrivals, type ReadRecord } from "../arrivals.ts";
-import type { Reached } from "../child/job.ts";
-import type { ClusterServer } from "../contestants/readers.ts";
+import type { ClusterServer, ReportWarm } from "../child/job.ts";
 import { mean, quantile } from "../figure.ts";
 import { instant } from "../instant.ts";
 import { slowReader } from "./contestants.ts";
@@ -17,7 +16,7 @@ export interface SlowJob {
   readonly part: "slow";
   readonly name: string;
   readonly targets: readonly ClusterServer[];
-  /** The id of the replica that the parent slows at the checkpoint "warm". */
+  /** The id of the replica that the parent slows when the child reports that it is warm. */
   readonly slowed: string;
   readonly perSecond: number;
   /** Duration of the warm-up, which is not measured. */
@@ -53,15 +52,15 @@ export const SLOW_GRACE_MS = 5_000;
 const CLOSE_MS = 2_000;
 
 /** Reads at a fixed rate through the warm-up, the fast phase and the slow phase. */
-export async function slowTurn(job: SlowJob, reached: Reached<"warm">): Promise<SlowSample> {
-  const reader = slowReader(job.name).open(job.targets, () => {});
+export async function slowTurn(job: SlowJob, reportWarm: ReportWarm): Promise<SlowSample> {
+  const reader = slowReader(job.name).open(job.targets);
   const arrivals = new Arrivals(() => reader.read(), job.perSecond);
   arrivals.start();
   await sleep(job.warmUpMs);
   const fastFrom = instant();
   await sleep(job.fastMs);
   const fastUntil = instant();
-  const slowFrom = await reached("warm");
+  const slowFrom = await reportWarm();
   await sleep(job.slowMs);
   const slowUntil = instant();
   const reads = await arrivals.settle(SLOW_GRACE_MS);

@@ -16,11 +16,12 @@ import {
   startProxy,
   whyNoPooler,
 } from "../../test/support/cluster/mod.ts";
-import { CONNECTIONS } from "../throughput/load.ts";
 import type { DriverSettings } from "./drivers.ts";
 import type { Environment } from "./sections.ts";
 import { tablesSql } from "./tables.ts";
 
+/** Every contestant's pool size. */
+const CONNECTIONS = 10;
 const BUSY_PROCESSES_PER_CORE = 4;
 /** PgBouncer's default since 1.24. */
 const MAX_PREPARED_STATEMENTS = 200;

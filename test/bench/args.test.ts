@@ -12,21 +12,14 @@ describe("parse()", () => {
       quick: false,
       parts: [
         "core",
-        "throughput",
         "slow",
-        "pool",
-        "away",
-        "fleet",
         "edge",
         "worker",
         "startup",
         "workloads",
         "restart",
         "failover",
-        "sessions",
-        "requests",
         "streams",
-        "http",
       ],
     };
     expect(parse([])).toEqual({ kind: "run", options });
@@ -38,20 +31,19 @@ describe("parse()", () => {
   });
 
   test("repeated --only selects several benchmarks, in the standard order", () => {
-    const options = { json: false, quick: false, parts: ["throughput", "away"] };
-    expect(parse(["--only", "away", "--only", "throughput"])).toEqual({ kind: "run", options });
+    const options = { json: false, quick: false, parts: ["slow", "edge"] };
+    expect(parse(["--only", "edge", "--only", "slow"])).toEqual({ kind: "run", options });
   });
 
   test("--only cold selects the worker benchmark", () => {
     expect(parse(["--only", "cold"])).toMatchObject({ options: { parts: ["worker"] } });
   });
 
-  test("--runtime, --callers and --workload set filters, and invalid runtimes and counts are rejected", () => {
-    const argv = "--runtime bun --runtime node --callers 64 --workload mixed".split(" ");
-    const options = { runtimes: ["Node", "Bun"], callers: [64], workloads: ["mixed"] };
+  test("--runtime selects runtimes, and lists them for an unknown name", () => {
+    const argv = "--runtime bun --runtime node".split(" ");
+    const options = { runtimes: ["Node", "Bun"] };
     expect(parse(argv)).toMatchObject({ options });
     expect(message(parse(["--runtime", "rhino"]))).toContain("node, deno, bun");
-    expect(message(parse(["--callers", "0"]))).toContain("from 1");
   });
 
   test("--section accepts a known section, and lists the sections for an unknown name", () => {
@@ -64,7 +56,7 @@ describe("parse()", () => {
   });
 
   test("an unknown benchmark or flag returns an error that names it", () => {
-    expect(message(parse(["--only", "latency"]))).toContain("core, throughput");
+    expect(message(parse(["--only", "latency"]))).toContain("core, slow");
     expect(message(parse(["--only", "core", "--only", "latency"]))).toContain('"latency"');
     expect(message(parse(["--jason"]))).toContain("--jason");
   });

@@ -47,20 +47,20 @@ describe("Arrivals", () => {
     expect(started).toBe(200);
   });
 
-  test("records the latency, endpoint and attempts of a successful read", async () => {
+  test("records the latency and the endpoint of a successful read", async () => {
     const ticker = new ManualTicker();
     const late = (): Promise<ReadRouting> =>
       new Promise((resolve) => {
         const stop = ticker.every(7, () => {
           stop();
-          resolve({ servedBy: "replica1", attempts: 2 });
+          resolve({ servedBy: "replica1" });
         });
       });
     const arrivals = new Arrivals(late, 10, ticker);
     arrivals.start();
     await ticker.pass(150);
     expect(await arrivals.settle(1_000)).toEqual([
-      { calledAt: 1_100, elapsedMs: 7, end: "answered", servedBy: "replica1", attempts: 2 },
+      { calledAt: 1_100, elapsedMs: 7, end: "answered", servedBy: "replica1" },
     ]);
   });
 

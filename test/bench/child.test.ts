@@ -1,20 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { runInChild } from "../../bench/child/run-in-child.ts";
-import type { PoolJob } from "../../bench/pool/turn.ts";
-import type { SlowJob } from "../../bench/slow/turn.ts";
+import { instant } from "../../bench/instant.ts";
+import type { SlowJob, SlowSample } from "../../bench/slow/turn.ts";
+import { freePort } from "../support/cluster/place.ts";
 
-/** Nothing listens on port 1, so connections are refused. */
-const NOWHERE = "postgres://nobody@127.0.0.1:1/nothing";
-
-const POOL: PoolJob = {
-  part: "pool",
-  name: "pg named",
-  url: NOWHERE,
-  connections: 1,
-  callers: 2,
-  warmUpMs: 1,
-  turnMs: 1,
-};
+const NOWHERE = `postgres://nobody@127.0.0.1:${await freePort()}/nothing`;
 
 const SLOW: SlowJob = {
   part: "slow",
@@ -30,27 +20,30 @@ const SLOW: SlowJob = {
   slowMs: 1,
 };
 
+const OPTIONS = { deadlineMs: 50_000, onWarm: instant };
+
 describe("runInChild()", () => {
   test("refused connections are counted as failures in the returned sample", async () => {
-    const sample = await runInChild<{ failed: number }>(POOL, { deadlineMs: 50_000 });
+    const job = { ...SLOW, name: "plain round robin", perSecond: 100, slowMs: 300 };
+    const sample = await runInChild<SlowSample>(job, OPTIONS);
     expect(sample).toMatchObject({ firstError: expect.stringContaining("ECONNREFUSED") });
     expect(sample.failed).toBeGreaterThan(0);
   });
 
   test("an unknown contestant rejects with the child's error", async () => {
-    const job = { ...POOL, name: "a pool unheard of" };
-    await expect(runInChild(job, { deadlineMs: 50_000 })).rejects.toThrow("a pool unheard of");
+    const job = { ...SLOW, name: "an unknown reader" };
+    await expect(runInChild(job, OPTIONS)).rejects.toThrow("an unknown reader");
   });
 
-  test("a checkpoint callback that throws rejects with its error", async () => {
-    const reached = (point: string): number => {
-      throw new Error(`no ${point}`);
+  test("an onWarm that throws rejects with its error", async () => {
+    const onWarm = (): number => {
+      throw new Error("boom");
     };
-    await expect(runInChild(SLOW, { deadlineMs: 50_000, reached })).rejects.toThrow("no warm");
+    await expect(runInChild(SLOW, { ...OPTIONS, onWarm })).rejects.toThrow("boom");
   });
 
   test("a turn that hangs rejects after deadlineMs", async () => {
-    const reached = (): Promise<number> => new Promise(() => {});
-    await expect(runInChild(SLOW, { deadlineMs: 1_500, reached })).rejects.toThrow("1500 ms");
+    const onWarm = (): Promise<number> => new Promise(() => {});
+    await expect(runInChild(SLOW, { deadlineMs: 1_500, onWarm })).rejects.toThrow("1500 ms");
   });
 });

@@ -1,14 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { summarise as summariseAway } from "../../bench/away/measure.ts";
-import { awayReport } from "../../bench/away/report.ts";
-import type { AwaySample } from "../../bench/away/turn.ts";
 import { type EdgeSample, summarise as summariseEdge } from "../../bench/edge/measure.ts";
 import { edgeReport } from "../../bench/edge/report.ts";
-import { summarise as summariseFleet } from "../../bench/fleet/measure.ts";
-import { fleetReport } from "../../bench/fleet/report.ts";
-import type { FleetSample } from "../../bench/fleet/turn.ts";
-import { type CountedPoolSample, summarise as summarisePool } from "../../bench/pool/measure.ts";
-import { poolReport } from "../../bench/pool/report.ts";
 import { type BenchResult, benchResult, isComplete, reportLines } from "../../bench/report.ts";
 import type { Samples } from "../../bench/rounds.ts";
 import { summarise as summariseSlow } from "../../bench/slow/measure.ts";
@@ -43,44 +35,6 @@ function slow(own: Samples<SlowSample>): BenchResult {
   return benchResult(MACHINE, { slow: slowReport(effort, summariseSlow(tally, readers)) });
 }
 
-const POOL_SAMPLE: CountedPoolSample = {
-  perSecond: 100,
-  p50Ms: 1,
-  p99Ms: 2,
-  maxMs: 3,
-  cpuMicros: 4,
-  failed: 0,
-  unanswered: 0,
-  heapBytes: 2 * 1024 * 1024,
-  rssBytes: 3 * 1024 * 1024,
-  connections: 10,
-};
-
-function pool(own: Samples<CountedPoolSample>): BenchResult {
-  const tally = new Map([["holdfast", own], ["pg", samples(POOL_SAMPLE, POOL_SAMPLE)]]);
-  const effort = { rounds: 2, warmUpMs: 1, turnMs: 2_000 };
-  const results = summarisePool(tally, ["holdfast", "pg"]);
-  return benchResult(MACHINE, { pool: poolReport(effort, results) });
-}
-
-const AWAY_SAMPLE: AwaySample = {
-  lastWentMs: 30,
-  lastNoticedMs: 20,
-  slowestMs: 12,
-  retried: 4,
-  failed: 0,
-  unanswered: 0,
-  crashes: 0,
-};
-
-function away(own: Samples<AwaySample>, reportsRouting = true): BenchResult {
-  const readers = summariseAway(new Map([["own", own]]), [
-    { name: "own", consistsOf: "it", reportsRouting },
-  ]);
-  const effort = { rounds: 1, warmUpMs: 1, watchMs: 6_000 };
-  return benchResult(MACHINE, { away: awayReport(effort, [{ fault: "SIGSTOP", readers }]) });
-}
-
 describe("slow", () => {
   test("the mean latency is divided by that of plain round robin in the same round", () => {
     const [plain, own] = slow(samples(slowSample(5), slowSample(10))).slow?.readers ?? [];
@@ -95,77 +49,9 @@ describe("slow", () => {
     expect(text).toMatch(/own +9\.0 \[.*25\.0 %.*1\.5 \[0 … 3\] failed \(bang\)/);
     expect(text).toMatch(/plain +9\.0 \[.*2\.0 ms$/m);
   });
-});
 
-describe("pool", () => {
-  test("memory is converted to megabytes, and holdfast's rate is divided by each other pool's", () => {
-    const own = samples({ ...POOL_SAMPLE, perSecond: 80 }, { ...POOL_SAMPLE, perSecond: 200 });
-    const { pools, ofEach } = pool(own).pool ?? {};
-    expect(pools?.[0]?.heapMb).toEqual({ median: 2, min: 2, max: 2 });
-    expect(pools?.[0]?.rssMb).toEqual({ median: 3, min: 3, max: 3 });
-    expect(ofEach).toEqual([{ name: "pg", ratio: { median: 1.4, min: 0.8, max: 2 } }]);
-  });
-
-  test("the report shows the counts of failed and unanswered calls", () => {
-    const failing = { ...POOL_SAMPLE, failed: 2, unanswered: 7, firstError: "bang" };
-    const text = reportLines(pool(samples(failing))).join("\n");
-    expect(text).toMatch(/holdfast .*2 \[2 … 2\] failed, 7 \[7 … 7\] unanswered \(bang\)/);
-    expect(text).toMatch(/pg .*10 connections$/m);
-  });
-});
-
-describe("away", () => {
-  test("the report shows the last routed read, the last affected read, the highest latency and the retries", () => {
-    expect(reportLines(away(samples(AWAY_SAMPLE))).join("\n"))
-      .toMatch(/SIGSTOP[^]*own +30 \[.*\] +20 \[.*\] +12 ms +4 reads$/m);
-  });
-
-  test("reads routed to the failed replica until the end of the observation are reported as never", () => {
-    const still = { ...AWAY_SAMPLE, lastWentMs: 5_900, lastNoticedMs: 5_499 };
-    expect(reportLines(away(samples(still))).join("\n"))
-      .toMatch(/own +never in 6000 ms +5499 \[/);
-  });
-
-  test("a client that does not report its routing gets a placeholder, and the run is complete", () => {
-    const { lastWentMs: _, ...silent } = AWAY_SAMPLE;
-    const result = away(samples(silent), false);
-    expect(reportLines(result).join("\n")).toMatch(/own +\(does not tell\)/);
-    expect(isComplete(result)).toBe(true);
-  });
-
-  test("the report shows the count of uncaught exceptions", () => {
-    const text = reportLines(away(samples({ ...AWAY_SAMPLE, crashes: 1 }))).join("\n");
-    expect(text).toContain("1 [1 … 1] uncaught");
-  });
-});
-
-const FLEET_SAMPLE: FleetSample = {
-  quietPerSecond: 10,
-  busyPerSecond: 99.5,
-  halfAwaySeconds: 5,
-  mostAwaySeconds: 9,
-  mostBackSeconds: 15,
-  allBackSeconds: 16,
-  looksPerSecond: 0.25,
-  wastedPerIsolate: 5,
-};
-
-function fleet(play: (seed: number) => FleetSample): BenchResult {
-  const result = { isolates: 10_000, sharing: "shared" as const, ...summariseFleet(3, play) };
-  return benchResult(MACHINE, { fleet: fleetReport({ rounds: 3, sizes: [10_000] }, [result]) });
-}
-
-function failingSimulation(): FleetSample {
-  throw new Error("boom");
-}
-
-describe("fleet", () => {
-  test("the report shows a fleet's medians over three seeds in one row", () => {
-    const text = reportLines(fleet((seed) => ({ ...FLEET_SAMPLE, quietPerSecond: 10 * seed })))
-      .join(
-        "\n",
-      );
-    expect(text).toMatch(/10,000 shared +20.0 → 99.5 +5.0 → 9.0 +15.0 → 16.0 +0.25 +5.0$/m);
+  test("the JSON includes a legend", () => {
+    expect(Object.keys(slow(BOOM).slow?.means ?? {}).length).toBeGreaterThan(3);
   });
 });
 
@@ -229,36 +115,11 @@ describe("edge", () => {
 describe("every benchmark", () => {
   test("a failed contestant makes the run incomplete, and the report shows its error", () => {
     expect(isComplete(slow(samples(slowSample(1))))).toBe(true);
-    expect(isComplete(pool(samples(POOL_SAMPLE, POOL_SAMPLE)))).toBe(true);
-    expect(isComplete(away(samples(AWAY_SAMPLE)))).toBe(true);
-    expect(isComplete(fleet(() => FLEET_SAMPLE))).toBe(true);
     expect(isComplete(edge(samples({ selectMs: 1, transactionMs: 2 })))).toBe(true);
     expect(isComplete(worker(samples({ firstRowMs: 1, laterMs: 1 })))).toBe(true);
-    for (
-      const failed of [
-        slow(BOOM),
-        pool(BOOM),
-        away(BOOM),
-        fleet(failingSimulation),
-        edge(BOOM),
-        worker(BOOM),
-      ]
-    ) {
+    for (const failed of [slow(BOOM), edge(BOOM), worker(BOOM)]) {
       expect(isComplete(failed)).toBe(false);
       expect(reportLines(failed).join("\n")).toContain("failed: boom");
-    }
-  });
-
-  test("the JSON of slow, pool, away and fleet includes a legend", () => {
-    for (
-      const part of [
-        slow(BOOM).slow,
-        pool(BOOM).pool,
-        away(BOOM).away,
-        fleet(failingSimulation).fleet,
-      ]
-    ) {
-      expect(Object.keys(part?.means ?? {}).length).toBeGreaterThan(3);
     }
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type CallCost, summarise as summariseCore } from "../../bench/core.ts";
+import { type CallCost, summarise as summariseCore } from "../../bench/core/measure.ts";
 import { type BenchResult, benchResult, isComplete, reportLines } from "../../bench/report.ts";
 import type { Samples } from "../../bench/rounds.ts";
 

@@ -50,6 +50,6 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run test:quota -- --minutes 1",
   "npm run test:incidents -- --incident sequelize",
   ...PARTS.map((part) => `npm run bench -- --quick --only ${part}`),
-  "npm run bench -- --quick --only throughput --runtime node --workload mixed --json",
+  "npm run bench -- --quick --only streams --runtime node --json",
   "npm run bench -- --quick --only workloads --section node",
 ];

@@ -40,8 +40,8 @@ export function play(plan: Plan): Ended {
 class Fleet {
   readonly world: World;
   readonly #isolates: (Isolate | undefined)[];
-  readonly #coordinator: Coordinator | undefined;
-  readonly #post: Post | undefined;
+  readonly #coordinator: Coordinator;
+  readonly #post: Post;
   #born = 0;
 
   constructor(plan: Plan) {
@@ -51,7 +51,6 @@ class Fleet {
     const watch = new Watch(plan, agenda, truth, ledger);
     this.world = { plan, agenda, random: seeded(plan.seed), truth, ledger, watch };
     this.#isolates = new Array<undefined>(plan.isolates).fill(undefined);
-    if (!plan.shared) return;
     this.#coordinator = new Coordinator(this.world);
     this.#post = new Post(this.world, this.#coordinator);
   }
@@ -62,12 +61,9 @@ class Fleet {
     for (let place = 0; place < plan.isolates; place++) {
       agenda.after(random() * plan.deployMs, () => this.#bear(place));
     }
-    if (this.#coordinator !== undefined) {
-      const coordinator = this.#coordinator;
-      if (plan.prober) new Prober(this.world, coordinator);
-      // The only one there is would be believed.
-      if (plan.liar) agenda.after(plan.deployMs, () => new Liar(this.world, coordinator));
-    }
+    if (plan.prober) new Prober(this.world, this.#coordinator);
+    // The only one there is would be believed.
+    if (plan.liar) agenda.after(plan.deployMs, () => new Liar(this.world, this.#coordinator));
     agenda.runUntil(plan.forMs);
     watch.finish();
   }

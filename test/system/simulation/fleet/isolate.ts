@@ -40,7 +40,6 @@ export interface Own {
   fleetRamp: Ramp | undefined;
   ownRamp: Ramp | undefined;
   /** As it was last counted. */
-  avoids: boolean;
   lessens: boolean;
 }
 
@@ -49,14 +48,14 @@ export class Isolate {
   readonly place: Region;
   readonly clock: OwnClock;
   readonly own: readonly Own[];
-  readonly correspondent: Correspondent | undefined;
+  readonly correspondent: Correspondent;
   readonly #world: World;
   #alive = true;
   /** No call is planned: nothing would come of it. */
   #sleeps = false;
   #sleepNumber = 0;
 
-  constructor(world: World, name: string, place: Region, post: Post | undefined) {
+  constructor(world: World, name: string, place: Region, post: Post) {
     this.#world = world;
     this.name = name;
     this.place = place;
@@ -69,11 +68,10 @@ export class Isolate {
       adopted: undefined,
       fleetRamp: undefined,
       ownRamp: undefined,
-      avoids: false,
       lessens: false,
     }));
     world.ledger.born(place);
-    this.correspondent = post && new Correspondent(world, this, post);
+    this.correspondent = new Correspondent(world, this, post);
     this.#planCall();
   }
 
@@ -118,17 +116,17 @@ export class Isolate {
     }
     this.count(index);
     if (own.circuit.phase === "open" && before.phase !== "open" && !own.circuit.isTold) {
-      this.correspondent?.hasNews(index);
+      this.correspondent.hasNews(index);
     }
     this.wake();
   }
 
-  /** Brings the counters of those who avoid an endpoint, or send it less, up to date. */
+  /** Brings the count of those who send an endpoint less than its share up to date. */
   count(index: number): void {
     const own = this.#at(index);
     const avoids = own.circuit.phase !== "closed";
     const lessens = avoids || this.#isRamped(own);
-    this.#world.ledger.count(index, own, { avoids, lessens });
+    this.#world.ledger.count(index, own, lessens);
     if (lessens && !avoids) this.wake();
   }
 
@@ -205,12 +203,9 @@ export class Isolate {
     if (isTrial) this.move(index, { type: "trial" });
     const answers = truth.reaches(this.place, index);
     watch.called(this, index);
-    ledger.called(index, {
-      now: agenda.now,
-      answers,
-      isTrial,
-      isTold: isTrial && this.correspondent?.isTold(truth.targets[index]?.id ?? "") === true,
-    });
+    if (isTrial && this.correspondent.isTold(truth.targets[index]?.id ?? "")) {
+      ledger.triedAlthoughTold(index, agenda.now);
+    }
     const now = this.clock.now();
     const { round } = own.circuit;
     if (answers) {
@@ -221,7 +216,7 @@ export class Isolate {
       if (isFirst) own.failingSince = now;
       own.failedAt = now;
       this.move(index, { type: "failure", round, totals: NO_TOTALS, random: random() });
-      if (isFirst) this.correspondent?.hasNews(index);
+      if (isFirst) this.correspondent.hasNews(index);
     }
   }
 

@@ -6,30 +6,16 @@ import { type Change, EVERYWHERE, type Region } from "./plan.ts";
 import type { Own } from "./isolate.ts";
 
 /** What became of one outage for everybody. */
-export interface Incident {
+interface Incident {
   readonly index: number;
   readonly downAt: number;
   /** For everybody, the store's prober too. */
   readonly isForAll: boolean;
   /** When the store had it out for everyone, or held. */
   outAt?: number;
-  /** When half, and when 99 %, of all isolates left it alone. */
-  halfAwayAt?: number;
-  mostAwayAt?: number;
   upAt?: number;
-  /** When 99 %, and all, sent it its full share again. */
-  mostBackAt?: number;
+  /** When all isolates sent it its full share again. */
   allBackAt?: number;
-}
-
-/** One call of an isolate. */
-interface Called {
-  readonly now: number;
-  readonly answers: boolean;
-  /** Let through by a half-open circuit of its own. */
-  readonly isTrial: boolean;
-  /** That the endpoint is out for all, or held. */
-  readonly isTold: boolean;
 }
 
 /** Counts by the second. */
@@ -42,15 +28,10 @@ export class Ledger {
   readonly arrivals: Seconds;
   /** By endpoint: looks for all, by the prober or by a claimed trial. */
   readonly looks: readonly Seconds[];
-  /** Trials of isolates' own circuits, of those who have not been told … */
-  readonly ownTrials: readonly Seconds[];
-  /** … and of those who have: of an endpoint that is held each may try now and then. */
+  /** By endpoint: trials of the circuits of isolates that were told that it is out or held. */
   readonly toldTrials: readonly Seconds[];
-  /** Calls that ended at a dead endpoint, trials included. */
-  readonly wasted: readonly Seconds[];
   readonly alive: { [P in Region]: number } = { north: 0, south: 0 };
   readonly incidents: Incident[] = [];
-  readonly #avoiding: number[];
   readonly #lessened: number[];
   readonly #now: () => number;
 
@@ -61,10 +42,7 @@ export class Ledger {
     this.claims = seconds();
     this.arrivals = seconds();
     this.looks = byEndpoint();
-    this.ownTrials = byEndpoint();
     this.toldTrials = byEndpoint();
-    this.wasted = byEndpoint();
-    this.#avoiding = new Array<number>(endpoints).fill(0);
     this.#lessened = new Array<number>(endpoints).fill(0);
     this.#now = now;
   }
@@ -90,9 +68,8 @@ export class Ledger {
     add(this.looks[index], now);
   }
 
-  called(index: number, { now, answers, isTrial, isTold }: Called): void {
-    if (!answers) add(this.wasted[index], now);
-    if (isTrial) add((isTold ? this.toldTrials : this.ownTrials)[index], now);
+  triedAlthoughTold(index: number, now: number): void {
+    add(this.toldTrials[index], now);
   }
 
   born(place: Region): void {
@@ -102,16 +79,14 @@ export class Ledger {
   died(place: Region, owns: readonly Own[]): void {
     this.alive[place]--;
     for (const [index, own] of owns.entries()) {
-      this.count(index, own, { avoids: false, lessens: false });
+      this.count(index, own, false);
     }
   }
 
-  count(index: number, own: Own, after: Pick<Own, "avoids" | "lessens">): void {
-    if (own.avoids !== after.avoids) raise(this.#avoiding, index, after.avoids);
-    if (own.lessens !== after.lessens) raise(this.#lessened, index, after.lessens);
-    if (own.avoids === after.avoids && own.lessens === after.lessens) return;
-    own.avoids = after.avoids;
-    own.lessens = after.lessens;
+  count(index: number, own: Own, lessens: boolean): void {
+    if (own.lessens === lessens) return;
+    own.lessens = lessens;
+    this.#lessened[index] = this.lessened(index) + (lessens ? 1 : -1);
     this.#follow(index);
   }
 
@@ -137,17 +112,7 @@ export class Ledger {
 
   #follow(index: number): void {
     const last = this.incidents.findLast((one) => one.index === index);
-    if (last === undefined) return;
-    const now = this.#now();
-    const avoiding = this.#avoiding[index] ?? 0;
-    const lessened = this.lessened(index);
-    if (last.upAt === undefined) {
-      if (avoiding >= 0.5 * this.isolates) last.halfAwayAt ??= now;
-      if (avoiding >= 0.99 * this.isolates) last.mostAwayAt ??= now;
-      return;
-    }
-    if (lessened <= 0.01 * this.isolates) last.mostBackAt ??= now;
-    if (lessened === 0) last.allBackAt ??= now;
+    if (last?.upAt !== undefined && this.lessened(index) === 0) last.allBackAt ??= this.#now();
   }
 }
 
@@ -155,10 +120,6 @@ function add(seconds: Seconds | undefined, now: number): void {
   if (seconds === undefined) return;
   const second = Math.floor(now / 1_000);
   seconds[second] = (seconds[second] ?? 0) + 1;
-}
-
-function raise(counts: number[], index: number, up: boolean): void {
-  counts[index] = (counts[index] ?? 0) + (up ? 1 : -1);
 }
 
 /** The most that came together in any span of so many seconds, as a rate per second. */

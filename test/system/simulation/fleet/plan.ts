@@ -66,8 +66,6 @@ export interface Plan {
   readonly seed: number;
   readonly isolates: number;
   readonly forMs: number;
-  /** Without it every isolate is on its own, as before there was a store. */
-  readonly shared: boolean;
   /** The store looks at the endpoints itself, as the Durable Object does. */
   readonly prober: boolean;
   readonly liar: boolean;
@@ -94,7 +92,6 @@ export const CALM: Plan = {
   seed: 1,
   isolates: 100,
   forMs: 600_000,
-  shared: true,
   prober: false,
   liar: false,
   replicas: 2,

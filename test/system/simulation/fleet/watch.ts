@@ -118,7 +118,7 @@ export class Watch {
 
   /** An isolate calls an endpoint. */
   called({ own, clock, correspondent, name }: Isolate, index: number): void {
-    const cached = correspondent?.cached;
+    const cached = correspondent.cached;
     const mine = own[index];
     if (cached === undefined || mine === undefined || mine.answeredAt !== -Infinity) return;
     const entry = cached.endpoints.find(({ id }) => id === this.#truth.targets[index]?.id);
@@ -131,11 +131,8 @@ export class Watch {
 
   /** What must hold in the end. */
   finish(): void {
-    const { shared } = this.#plan;
-    if (shared) {
-      this.#checkLoad();
-      this.#checkLooks();
-    }
+    this.#checkLoad();
+    this.#checkLooks();
     for (const { id, index } of this.#truth.targets) {
       const lessened = this.#ledger.lessened(index);
       if (lessened > 0) this.#accuse(`${id} does not get its share from ${lessened} isolates`);
@@ -143,7 +140,7 @@ export class Watch {
     const { backMs, outMs } = bounds(this.#plan);
     const losesStore = this.#plan.changes.some(({ type }) => type === "store");
     for (const { index, isForAll, downAt, outAt = Infinity, upAt = 0 } of this.#ledger.incidents) {
-      if (!shared || losesStore || !isForAll || upAt - downAt < outMs) continue;
+      if (losesStore || !isForAll || upAt - downAt < outMs) continue;
       if (outAt - downAt <= outMs) continue;
       const { id } = this.#truth.targets[index] ?? {};
       this.#accuse(`${id} was away for ${outMs} ms, and the store let everybody go there`);
@@ -152,7 +149,7 @@ export class Watch {
       const tookMs = allBackAt - upAt;
       // The next one may come before the fleet is back from this one.
       const next = this.#ledger.incidents.find((one, m) => m > n && one.index === index);
-      if (shared && tookMs > backMs && (next?.downAt ?? Infinity) - upAt > backMs) {
+      if (tookMs > backMs && (next?.downAt ?? Infinity) - upAt > backMs) {
         const { id } = this.#truth.targets[index] ?? {};
         this.#accuse(`${id} had its full share back after ${tookMs} ms, allowed are ${backMs}`);
       }

@@ -16,7 +16,8 @@ import {
 } from "cockatiel";
 import CircuitBreaker from "opossum";
 import { type Connection, createHoldfast } from "../../mod.ts";
-import { noOpConnection, noOpConnector, TEXT } from "./no-op.ts";
+import { TEXT } from "../accounts.ts";
+import { noOpConnection, noOpConnector } from "./no-op.ts";
 
 /** holdfast's defaults (`OPTION_TABLE`), applied to the other libraries to make them comparable. */
 const TIMEOUT_MS = 30_000;

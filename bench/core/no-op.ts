@@ -6,9 +6,6 @@
 
 import type { Answer, Connection, Connector, RoleReport, Row } from "../../mod.ts";
 
-/** A primary-key lookup, as in the throughput part. */
-export const TEXT = "select abalance from accounts where aid = $1";
-
 const ANSWER: Answer<never> = {
   rows: [{ abalance: 0 }] as never[],
   fields: [{ name: "abalance", type: 23 }],

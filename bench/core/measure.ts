@@ -5,9 +5,9 @@
  */
 
 import process from "node:process";
-import { type Figure, figureBeside, figureOf } from "./figure.ts";
-import { bare, cockatiel, holdfast, opossum, type Wrapper } from "./contestants/wrappers.ts";
-import { type Contestant, interleave, type Tally } from "./rounds.ts";
+import { type Figure, figureBeside, figureOf } from "../figure.ts";
+import { bare, cockatiel, holdfast, opossum, type Wrapper } from "./wrappers.ts";
+import { type Contestant, interleave, type Tally } from "../rounds.ts";
 
 /** The target for holdfast's overhead per query. */
 export const CORE_AIM_MICROS = 2;
