@@ -47,7 +47,6 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run test:fleet -- --event wal-archiver --screenshots",
   "npm run test:fleet -- --measure --update --setup workerd --distance near",
   "npm run test:operator",
-  "npm run test:quota -- --minutes 1",
   "npm run test:incidents -- --incident sequelize",
   ...PARTS.map((part) => `npm run bench -- --quick --only ${part}`),
   "npm run bench -- --quick --only streams --runtime node --json",

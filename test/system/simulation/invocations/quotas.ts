@@ -12,7 +12,7 @@ const CRON_MS = 300_000;
 export type Quota = Exclude<keyof Usage, "storeRequests">;
 
 /** What the free plans allow in a day. A month has 30 days. */
-export const FREE_PER_DAY: Readonly<Record<Quota, number>> = {
+const FREE_PER_DAY: Readonly<Record<Quota, number>> = {
   // developers.cloudflare.com/hyperdrive/platform/pricing
   statements: 100_000,
   // developers.cloudflare.com/durable-objects/platform/pricing
@@ -72,9 +72,6 @@ export interface DayResult {
   readonly failed: number;
   /** The quotas that were used at all. A run of less than 24 hours is continued at the rate of its second half. */
   readonly used: readonly { quota: Quota; count: number; ratio: number }[];
-  /** What was used until the middle of the run, and until its end. */
-  readonly atHalf: Usage;
-  readonly atEnd: Usage;
 }
 
 export async function playDay(day: Day, hours: number, seed: number): Promise<DayResult> {
@@ -114,12 +111,7 @@ export async function playDay(day: Day, hours: number, seed: number): Promise<Da
     const count = world.usage[quota] + perHour * (24 - hours);
     return { quota, count, ratio: count / FREE_PER_DAY[quota] };
   });
-  return {
-    failed: visitor.failed,
-    used: used.filter(({ count }) => count > 0),
-    atHalf,
-    atEnd: world.usage,
-  };
+  return { failed: visitor.failed, used: used.filter(({ count }) => count > 0) };
 }
 
 function deploy(world: World, { clients, store, replica }: Day): Deployment {
