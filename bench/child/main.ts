@@ -7,7 +7,7 @@
 import process from "node:process";
 import { failoverTurn } from "../failover/turn.ts";
 import { slowTurn } from "../slow/turn.ts";
-import type { FromChild, Job, ToChild } from "./job.ts";
+import type { FromChild, Job, ToChild } from "./messages.ts";
 
 let resume: (at: number) => void = () => {};
 

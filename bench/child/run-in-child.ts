@@ -6,7 +6,7 @@
 
 import { fork } from "node:child_process";
 import { join } from "node:path";
-import type { FromChild, Job, ToChild } from "./job.ts";
+import type { FromChild, Job, ToChild } from "./messages.ts";
 
 /** Options of {@link runInChild}. */
 export interface ChildOptions {

@@ -12,7 +12,7 @@ import {
   startCluster,
 } from "../../test/support/cluster/mod.ts";
 import { runInChild } from "../child/run-in-child.ts";
-import type { ClusterServer } from "../child/job.ts";
+import type { ClusterServer } from "../child/turn.ts";
 import { instant } from "../instant.ts";
 import { type Contestant, interleave, type Tally } from "../rounds.ts";
 import { startPgpool, whyNoPgpool } from "./pgpool.ts";

@@ -6,7 +6,7 @@
 
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterServer, ReportWarm } from "../child/job.ts";
+import type { ClusterServer, ReportWarm } from "../child/turn.ts";
 import { instant } from "../instant.ts";
 import { type WriteMode, type Writer, writerOf } from "./writers.ts";
 

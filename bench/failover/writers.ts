@@ -7,7 +7,7 @@
 import postgresJs from "postgres-4";
 import { postgres } from "../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, tokenTableSql } from "../../mod.ts";
-import type { ClusterServer } from "../child/job.ts";
+import type { ClusterServer } from "../child/turn.ts";
 import { writeByRequest } from "./by-request.ts";
 
 /** The statements and options of a write. */

@@ -10,7 +10,7 @@ import { createHoldfast } from "../../mod.ts";
 import { STRATEGY_NAMES } from "../../src/routing/balance/mod.ts";
 import type { ReadRouting } from "../arrivals.ts";
 import { type AccountRow, checkBalance, randomKey, TEXT } from "../accounts.ts";
-import type { ClusterServer } from "../child/job.ts";
+import type { ClusterServer } from "../child/turn.ts";
 
 /** An open client that reads from the replicas. */
 interface Reader {

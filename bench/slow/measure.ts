@@ -11,7 +11,7 @@ import {
   type TcpProxy,
 } from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
-import type { ClusterServer } from "../child/job.ts";
+import type { ClusterServer } from "../child/turn.ts";
 import { runInChild } from "../child/run-in-child.ts";
 import { type Figure, figureBeside, figureOf, firstErrorOf } from "../figure.ts";
 import { instant } from "../instant.ts";

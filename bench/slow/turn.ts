@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Arrivals, type ReadRecord } from "../arrivals.ts";
-import type { ClusterServer, ReportWarm } from "../child/job.ts";
+import type { ClusterServer, ReportWarm } from "../child/turn.ts";
 import { mean, quantile } from "../figure.ts";
 import { instant } from "../instant.ts";
 import { slowReader } from "./contestants.ts";

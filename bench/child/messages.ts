@@ -10,19 +10,6 @@ import type { SlowJob } from "../slow/turn.ts";
 /** The parameters of one contestant's turn. */
 export type Job = SlowJob | FailoverJob;
 
-/** A server of the cluster. */
-export interface ClusterServer {
-  readonly id: string;
-  readonly url: string;
-  readonly role: "primary" | "replica";
-}
-
-/**
- * Reports the end of the warm-up, at which the parent acts, for example by killing a server. Resolves to the instant
- * at which the parent acted.
- */
-export type ReportWarm = () => Promise<number>;
-
 /** A message from the child to the parent. */
 export type FromChild =
   | { readonly kind: "warm" }
