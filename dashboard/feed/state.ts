@@ -5,17 +5,9 @@
  */
 
 import type { EndpointStats, HoldfastEvent, Stats } from "../../mod.ts";
-import { entryOf, type EventLogEntry } from "../text/entry.ts";
+import { type Audit, entryOf } from "../text/entry.ts";
+import { type EventLogEntry, withEntry } from "../text/log.ts";
 import type { EventFrame } from "./frames.ts";
-
-/** An operator's action, as the HTTP API reports it in an audit event. */
-export interface Audit {
-  readonly who: string;
-  readonly action: string;
-  readonly target?: string;
-  readonly outcome: "done" | "failed";
-  readonly code?: string;
-}
 
 /** The charts' values at one instant. A latency is `undefined` if none was measured. */
 export interface ChartSample {
@@ -68,7 +60,6 @@ export const INITIAL_STATE: DashboardState = {
 const MAX_SPAN_MS = 180_000;
 /** The shortest time range of the charts. */
 const MIN_SPAN_MS = 30_000;
-const MAX_ENTRIES = 200;
 
 /** The charts' current time range, which grows as the page collects samples. */
 export function spanOf({ samples, at }: DashboardState): number {
@@ -136,28 +127,6 @@ function sampleOf(
     perSecond: isCounted ? (completed - before.completed) / seconds : endpoint.perSecond,
     p95Ms: endpoint.p95Ms || undefined,
   };
-}
-
-/** Adds an entry to the event log. Repeats of a recent entry are merged into one entry with a count. */
-function withEntry(
-  entries: readonly EventLogEntry[],
-  entry: EventLogEntry,
-): readonly EventLogEntry[] {
-  // The new entry supersedes recent entries about the same endpoint and topic, which become details.
-  const others = entries.map((old, index) =>
-    index < 8 && !entry.isDetail && entry.topic !== undefined && old.topic === entry.topic &&
-      old.endpoint === entry.endpoint &&
-      entry.at - old.at < 10_000
-      ? { ...old, isDetail: true }
-      : old
-  );
-  const same = entries.findIndex((old) => old.key === entry.key && old.key !== undefined);
-  const last = entries[same];
-  if (last === undefined || same > 3 || entry.at - last.at > 30_000) {
-    return [entry, ...others].slice(0, MAX_ENTRIES);
-  }
-  const merged = { ...entry, times: last.times + 1 };
-  return [merged, ...entries.filter((old) => old !== last)];
 }
 
 function withStep(

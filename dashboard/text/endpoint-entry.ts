@@ -6,7 +6,7 @@
 
 import type { HoldfastEvent } from "../../mod.ts";
 import { BECAUSE_DOWN } from "../../src/model/endpoint.ts";
-import type { EntryContent } from "./entry.ts";
+import type { EntryContent } from "./log.ts";
 import { duration } from "./numbers.ts";
 
 /** The events about one endpoint that the event log shows. */

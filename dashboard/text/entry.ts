@@ -5,30 +5,17 @@
  */
 
 import type { HoldfastEvent } from "../../mod.ts";
-import type { Audit } from "../feed/state.ts";
 import { alertValue, count, duration } from "./numbers.ts";
 import { describeEndpointEvent } from "./endpoint-entry.ts";
-import type { Tone } from "./tone.ts";
+import type { EntryContent, EventLogEntry } from "./log.ts";
 
-/** The content of a log entry, without its times. */
-export interface EntryContent {
-  readonly tone: Tone;
-  /** The ID of the endpoint that the entry is about. */
-  readonly endpoint?: string;
-  readonly text: string;
-  /** Whether the entry is hidden unless "Show details" is checked. */
-  readonly isDetail?: boolean;
-  /** A new entry turns recent entries with the same endpoint and topic into details. */
-  readonly topic?: "outage" | "recovery" | "role";
-  /** Recent entries with the same key are merged and counted. */
-  readonly key?: string;
-}
-
-/** An entry of the event log. */
-export interface EventLogEntry extends EntryContent {
-  readonly at: number;
-  /** The number of merged events; `at` is the time of the last. */
-  readonly times: number;
+/** An operator's action, as the HTTP API reports it in an audit event. */
+export interface Audit {
+  readonly who: string;
+  readonly action: string;
+  readonly target?: string;
+  readonly outcome: "done" | "failed";
+  readonly code?: string;
 }
 
 /** Returns the log entry for an event, or `undefined` for a type of event that is too frequent to list. */

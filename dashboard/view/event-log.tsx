@@ -6,7 +6,7 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { EventLogEntry } from "../text/entry.ts";
+import type { EventLogEntry } from "../text/log.ts";
 import { clock, count } from "../text/numbers.ts";
 import { StatusIcon } from "./icons.tsx";
 
