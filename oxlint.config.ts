@@ -48,11 +48,10 @@ const config: OxlintConfig = {
     {
       files: [
         "*.config.ts",
-        "test/**/{compat,fleet,http,memory,promises,redis-commands,requests,workerd}/**/*-worker.ts",
+        "test/**/{compat,fleet,http,memory,promises,requests,workerd}/**/*-worker.ts",
         "test/system/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
         "bench/workloads/pages-worker.ts",
-        "bench/requests/requests-worker.ts",
         "bench/worker/programs/*-worker.ts",
         "examples/**/worker.ts",
         "examples/next/app/*.tsx",
