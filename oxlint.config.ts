@@ -23,7 +23,8 @@ const config: OxlintConfig = {
     "eqeqeq": "error",
     "no-var": "error",
     "prefer-const": "error",
-    "max-lines": ["error", { max: 500 }],
+    // Comments do not count: the limit must not be a reason to cut one.
+    "max-lines": ["error", { max: 500, skipComments: true, skipBlankLines: true }],
     "import/no-default-export": "error",
     "unicorn/filename-case": ["error", { case: "kebabCase" }],
     "typescript/no-explicit-any": "error",
@@ -32,7 +33,7 @@ const config: OxlintConfig = {
     "typescript/no-misused-promises": "error",
     "typescript/only-throw-error": "error",
     "typescript/switch-exhaustiveness-check": "error",
-    // Also refuses `import("…").Type`, which the test of the layers does not see.
+    // Also refuses `import("…").Type`, which the check of the layers does not see.
     "typescript/consistent-type-imports": "error",
     "vitest/no-focused-tests": "error",
     "vitest/expect-expect": ["error", {

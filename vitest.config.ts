@@ -25,7 +25,7 @@ class LongestFirst extends BaseSequencer {
 /** The core's tests. `npm test` runs these and `ON_SERVERS`, the essential tests against real servers. */
 const USUAL: readonly string[] = [
   "test/{src,system/scenario}/**/*.test.ts",
-  "test/package/{globals,layers,lint,summary,superuser}.test.ts",
+  "test/package/{globals,layers,lint,owners,summary,superuser}.test.ts",
   "test/support/*.test.ts",
 ];
 const ON_SERVERS: readonly string[] = [

@@ -11,6 +11,8 @@ import { lintDocs } from "./docs.ts";
 import { compareLock } from "./lock.ts";
 import { ROOT, run } from "./step.ts";
 import { compareGenerated } from "./reference/generate.ts";
+import { checkLayers } from "./imports.ts";
+import { checkOwners } from "./owners.ts";
 
 /** A check. Resolves to an error message, or to an empty string on success. */
 type Step = () => Promise<string>;
@@ -74,6 +76,8 @@ const STEPS: Record<string, Step> = {
   types: tool("tsc", "-p", "."),
   core: tool("tsc", "-p", "tsconfig.core.json"),
   deno: tool("deno", "check", "--quiet", ...Object.values(entries())),
+  layers: () => Promise.resolve(checkLayers()),
+  owners: () => Promise.resolve(checkOwners()),
   manifests: compareManifests,
   lock: compareLock,
   build: pack,

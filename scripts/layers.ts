@@ -1,5 +1,5 @@
 /**
- * Who may import whom. `test/package/layers.test.ts` checks every import against this table, types included.
+ * Who may import whom. `npm run check -- layers` checks every import against this table, types included.
  *
  * @module
  */

@@ -102,7 +102,7 @@ export interface MissingFacts {
 
 /** Whether writes may go to the primary (`selection/confirm-primary.ts`). */
 export interface Confirmation {
-  /** Until then they may without a further look, as long as the topology is this one. */
+  /** Until then they may without a further check, as long as the topology is this one. */
   renewAt: number;
   topology: CallClient["topology"] | undefined;
   round: ConfirmationRound | undefined;

@@ -92,13 +92,13 @@ function rowsOf<R>({ rows, fields }: Answer<R>, options: DriverOptions | undefin
 
 /** For `routing/rules/lone-replica.ts`. While the role is unknown, only a text that writes counts. */
 function mayHaveWritten(
-  { member: { role, load, said: lastReport }, lastToldRole }: HealthEndpoint,
+  { member: { role, load, said: lastReport }, announcedRole }: HealthEndpoint,
   { plan: { classification: { intent } }, mayOnlyRead, pinnedConnection }: Operation,
 ): boolean {
   if (role === "replica" || (mayOnlyRead && pinnedConnection)) return false;
   if (load.committedAt !== undefined) return true;
   if (intent === "read" || mayOnlyRead) {
-    return (lastReport?.report.role ?? lastToldRole) === "primary";
+    return (lastReport?.report.role ?? announcedRole) === "primary";
   }
   return intent !== "transaction" && intent !== "session";
 }

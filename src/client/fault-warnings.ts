@@ -77,7 +77,7 @@ function faultOf(
 ): readonly [fault: Fault, because?: string | undefined] | undefined {
   const { health, circuit, member, lastError } = endpoint;
   if (isLoginError(lastError)) return ["refuses logins", refusalOf(lastError)];
-  const isOpen = circuit.phase === "open" && !circuit.isTold;
+  const isOpen = circuit.phase === "open" && !circuit.wasOpenedElsewhere;
   const isOut = health.state === "down" || isOpen;
   const error = lastErrorOf(endpoint);
   // A server that says it is full has answered.

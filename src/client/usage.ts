@@ -116,17 +116,17 @@ function keyOf(client: ClientState): string {
 const AGAIN_MS = 10_000;
 
 /**
- * Closes the client some time after `held` was garbage-collected, unless the client has work
+ * Closes the client some time after `handle` was garbage-collected, unless the client has work
  * without being called.
  */
-export function closeWhenUnreachable(client: ClientState, held: object): void {
+export function closeWhenUnreachable(client: ClientState, handle: object): void {
   const { instances } = client.runtime;
   if (!instances) return;
-  // The registry must not keep a closed client: a listener or a connector of it may refer to `held`, and then neither
+  // The registry must not keep a closed client: a listener or a connector of it may refer to `handle`, and then neither
   // would ever be collected.
   let open: ClientState | undefined = client;
   client.cancels.add(() => open = undefined);
-  instances.whenUnreachable(held, () => {
+  instances.whenUnreachable(handle, () => {
     if (open) closeIfIdle(open);
   });
 }

@@ -128,7 +128,7 @@ export function clusterPlan(
         await wakeWaitingReplicas(sessions);
       }
       await wait(client, undefined, POLL_MS);
-    } else if (step.do === "yield" || lease.held === "theirs") {
+    } else if (step.do === "yield" || lease.holder === "theirs") {
       sessions.release();
       await wait(client, undefined, YIELD_MS * (1 + random()));
     } else await act(step);

@@ -20,7 +20,7 @@ const LIMIT_MS = 250;
 /** A lease that is renewed until it is given back. */
 export class FailoverLease {
   /** `nobody`: there is no store with leases, or it does not answer. The servers' locks alone decide then. */
-  held: "mine" | "theirs" | "nobody" = "nobody";
+  holder: "mine" | "theirs" | "nobody" = "nobody";
   /** Rises with each new holder; `undefined`: no store gave one. */
   token: number | undefined;
   readonly #client: FailoverClient;
@@ -50,12 +50,12 @@ export class FailoverLease {
     try {
       const asked = store.lease({ name: NAME, holder, ttlMs: TTL_MS });
       const answer = await withTimeout(asked, boundOf(this.#client, LIMIT_MS));
-      this.held = answer.held ? "mine" : "theirs";
+      this.holder = answer.held ? "mine" : "theirs";
       if (answer.held) this.token = answer.token;
       const againInMs = answer.held ? answer.forMs * RENEW_RATIO : LIMIT_MS;
       this.#askAt = clock.now() + Math.min(TTL_MS, Math.max(1, againInMs || LIMIT_MS));
     } catch {
-      this.held = "nobody";
+      this.holder = "nobody";
       this.#askAt = clock.now() + LIMIT_MS;
     }
   }
@@ -63,8 +63,8 @@ export class FailoverLease {
   /** Gives the lease back, so that another process need not wait for its end. Never rejects. */
   async giveBack(): Promise<void> {
     const { sharedState } = this.#client;
-    if (this.held !== "mine" || !sharedState || !isLeasing(sharedState.store)) return;
-    this.held = "nobody";
+    if (this.holder !== "mine" || !sharedState || !isLeasing(sharedState.store)) return;
+    this.holder = "nobody";
     const { store, reporter: holder } = sharedState;
     // If this fails, the lease expires by itself.
     await succeeds(() => store.unlease({ name: NAME, holder }), boundOf(this.#client, LIMIT_MS));

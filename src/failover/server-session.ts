@@ -33,7 +33,7 @@ const REFUSED_MS = 50;
 /** The timeout of a change: `ALTER SYSTEM` writes a file, and disks are slow at such times. */
 const ACT_MS = 2_000;
 
-interface HeldConnection extends BorrowedConnection {
+interface SessionConnection extends BorrowedConnection {
   /** Whether it ran anything but queries: its session may hold a lock then. */
   hasActed?: boolean;
 }
@@ -50,7 +50,7 @@ export class ServerSession {
   silent = false;
   readonly #client: FailoverClient;
   #mayTakeIdle: boolean;
-  #borrowed: HeldConnection | undefined;
+  #borrowed: SessionConnection | undefined;
   #queryUnderWay: Promise<void> | undefined;
   #refusedUntil = -Infinity;
   /** How many changes are under way. */
@@ -78,9 +78,9 @@ export class ServerSession {
 
   /** Takes the server's failover lock. Rejects with a `Failure`. */
   async lock(): Promise<boolean> {
-    const held = await this.#do((replication) => replication.lock());
-    this.locked = held ? "us" : "others";
-    return held;
+    const isLocked = await this.#do((replication) => replication.lock());
+    this.locked = isLocked ? "us" : "others";
+    return isLocked;
   }
 
   /**
@@ -131,7 +131,7 @@ export class ServerSession {
   }
 
   /** Gives the lock back and the connection to the pool, or closes it. Never rejects. */
-  async #giveBack(borrowed: HeldConnection, isAwaited: boolean): Promise<void> {
+  async #giveBack(borrowed: SessionConnection, isAwaited: boolean): Promise<void> {
     const { pool, connector } = this.endpoint;
     // Calls must not use a connection that bypasses the pooler.
     if (connector.direct) return this.#destroyConnection();
@@ -151,7 +151,7 @@ export class ServerSession {
   }
 
   /** Resolves to whether the connection is as good as new. */
-  async #unlock({ hasActed, connection }: HeldConnection): Promise<boolean> {
+  async #unlock({ hasActed, connection }: SessionConnection): Promise<boolean> {
     const { replication, usable } = connection;
     if (hasActed && usable && replication) await this.#within(replication.unlock(), ASK_MS);
     return usable;
@@ -243,8 +243,8 @@ export class ServerSession {
   }
 }
 
-function destroy(held: HeldConnection | undefined): void {
-  held?.destroy(held.hasActed ? "carries session state" : "failed a probe");
+function destroy(borrowed: SessionConnection | undefined): void {
+  borrowed?.destroy(borrowed.hasActed ? "carries session state" : "failed a probe");
 }
 
 /** Whether the server gave no answer at all, not even an error. */

@@ -80,7 +80,8 @@ export function describeServer(
   const { circuit, health, refusesWritesSince, member, shared } = endpoint;
   const { role, load } = member;
   const { phase } = circuit;
-  const lastAnswerAt = Math.max(load.busyUntil ?? -Infinity, endpoint.probes.answeredAt);
+  // As `answeredAt`. `freshLoad` sets the optional field.
+  const lastAnswerAt = Math.max(load.busyUntil as number, endpoint.probes.answeredAt);
   const isUnverified = endpoint.mayBeOutdated && !member.said;
   const isInDoubt = isUnverified || health.state !== "alive" || shared.suspicion !== undefined;
 

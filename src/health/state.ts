@@ -242,7 +242,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   isOwnLag: boolean;
   /** Whether health checks record its lag although none run at intervals. The figure then expires with the shared state. */
   isLagWanted: boolean;
-  /** Its intended delay, when it last told one. */
+  /** Its intended delay, when it last reported one. */
   applyDelayMs: number | undefined;
   replication: ReplicationProgress | undefined;
   /** When a read last had it measured (`call/selection/measurements.ts`). */
@@ -275,7 +275,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** When a call last wanted it. */
   wantedAt: number;
   /** The last role that a connection reported unasked. */
-  lastToldRole: Role | undefined;
+  announcedRole: Role | undefined;
   /**
    * The last status report while it got no calls because of its role; `undefined`: there was none.
    */

@@ -217,7 +217,7 @@ export interface Topology {
   /** @internal The ids of running primaries between which the facts do not decide. Writes are refused meanwhile. */
   readonly disputed?: readonly string[] | undefined;
   /**
-   * When the claims that were held in the first round of probes were applied; `Infinity`: they are
+   * When the claims that were deferred in the first round of probes were applied; `Infinity`: they are
    * being applied now.
    */
   readonly firstRoundUntil?: number;

@@ -6,7 +6,7 @@
 
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import { wait } from "../async/wait.ts";
-import { type AlertChange, firing } from "./rules/alerts.ts";
+import { type AlertChange } from "./rules/alerts.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
 import { sum as sumOf } from "./rules/alert-metrics.ts";
 

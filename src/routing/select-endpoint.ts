@@ -107,7 +107,7 @@ export function whyNoLonger(
   client: RoutingClient,
   endpoint: HealthEndpoint,
   operation: RoutingOperation,
-  told: Role | undefined,
+  announced: Role | undefined,
 ): "unavailable" | "readOnly" | undefined {
   const { reasons } = describeServer(client, endpoint, operation.now);
   if (reasons.includes("fenced") || hasOpenedSince(endpoint, operation)) return "unavailable";
@@ -118,7 +118,7 @@ export function whyNoLonger(
       tiersFor(client, operation).some((tier) => tier.includes(member));
     return mayStillRead ? undefined : "unavailable";
   }
-  if (told !== "replica" && mayStillBePrimary(client, endpoint, operation)) return undefined;
+  if (announced !== "replica" && mayStillBePrimary(client, endpoint, operation)) return undefined;
   return takesLoneReplica(client, operation) ? undefined : "readOnly";
 }
 

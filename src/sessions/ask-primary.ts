@@ -9,7 +9,7 @@ import type { ReplicationPosition } from "../model/replication-position.ts";
 import { generationOf } from "../model/topology.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
-import { learnTimelines } from "./replica-timeline.ts";
+import { learnTimelines } from "../topology/replica-timeline.ts";
 import { silenceMs } from "../health/probes/probe-connection.ts";
 import type { Lease, Waiter } from "../pool/lease.ts";
 import {
@@ -50,14 +50,14 @@ export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
 }
 
 /** Whether no primary has answered the question. */
-export function lacksPrimary(told: PositionAnswer): told is NoPosition {
-  return told === "unreachable" || told === "noPrimary";
+export function lacksPrimary(answer: PositionAnswer): answer is NoPosition {
+  return answer === "unreachable" || answer === "noPrimary";
 }
 
 /** As `askPrimary`. If none answers, the primary is searched for and asked once more. */
 export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer> {
-  const told = await askPrimary(scope);
-  if (!lacksPrimary(told)) return told;
+  const answer = await askPrimary(scope);
+  if (!lacksPrimary(answer)) return answer;
   await searchPrimary(scope);
   return await askPrimary(scope);
 }
@@ -83,7 +83,7 @@ export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const endpoint = presumedPrimary(scope.client);
   if (!endpoint || scope.over) return "noPrimary";
-  if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
+  if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "unsupported";
   const { clock } = scope.runtime;
   try {
     const lease = await takeLease(scope, endpoint);
@@ -105,7 +105,7 @@ async function ask(scope: SessionScope): Promise<PositionAnswer> {
       if (place) return notePrimary(scope, endpoint, lease, place);
     }
     recordNoPosition(endpoint);
-    return "untold";
+    return "unsupported";
   } catch {
     // This failure does not count against the endpoint: its calls and probes decide whether it is alive.
     return "unreachable";
@@ -164,15 +164,15 @@ async function takeLease(
     if (idle) waiter.granted(idle);
   });
   const { pool: { acquireTimeoutMs }, probe: { doubtAfterMs } } = scope.client.settings;
-  const lookMs = Math.min(REPLACEMENT_CHECK_MS, acquireTimeoutMs);
+  const pollMs = Math.min(REPLACEMENT_CHECK_MS, acquireTimeoutMs);
   let stalledMs = 0;
   let isSilent = false;
   while (stalledMs < acquireTimeoutMs) {
     const served = pool.counts.waited;
-    const end = await wait(scope, undefined, lookMs, answered);
+    const end = await wait(scope, undefined, pollMs, answered);
     if (lease) return lease;
     if (end !== "late" || !isWriter(endpoint.member)) break;
-    stalledMs = pool.counts.waited === served ? stalledMs + lookMs : 0;
+    stalledMs = pool.counts.waited === served ? stalledMs + pollMs : 0;
     const quietMs = Math.min(stalledMs, scope.runtime.clock.now() - pool.progressAt);
     isSilent = isCold(pool.permits) && quietMs >= doubtAfterMs &&
       describeNow(scope.client, endpoint).sleep !== "mayBeAsleep";

@@ -197,7 +197,7 @@ export class OwnWrites {
       throw new UnavailableError(`The session's writes could not be checked, ${NO_PRIMARY}`);
     }
     this.#followCluster();
-    if (primary === "untold") return worse(this.#settled, "unknown");
+    if (primary === "unsupported") return worse(this.#settled, "unknown");
     const all = this.#earlier.concat(this.#bookmark ?? []);
     const { forks } = this.#history;
     // A health check tells where the primary's timeline has forked.
@@ -283,7 +283,7 @@ export class OwnWrites {
     const asked = ask(scope).then((told) => {
       this.#running--;
       const isLast = upTo === this.#written;
-      if (told === "untold") {
+      if (told === "unsupported") {
         this.#hasNoPositions = true;
         this.#pinnedUntil = Math.max(this.#pinnedUntil, this.#writtenAt + this.#pinMs);
       } else if (typeof told === "object") {

@@ -56,8 +56,8 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   const isReachable = await logInToPrimary(scope);
   if (isCurrent(scope, bookmark)) return true;
   // Another process may have seen an upgrade or a failover first.
-  let told = isReachable ? await askPrimary(scope) : "unreachable";
-  if (told === "noPrimary" || (typeof told === "object" && isUndecided(scope, bookmark))) {
+  let answer = isReachable ? await askPrimary(scope) : "unreachable";
+  if (answer === "noPrimary" || (typeof answer === "object" && isUndecided(scope, bookmark))) {
     await searchPrimary(scope);
     // The search ends soon after an old primary has answered, and the new one may be farther away.
     const { probes } = scope.pending;
@@ -70,14 +70,14 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
     }
     // A distant store may know that the newer primary is only restarting.
     if (isUndecided(scope, bookmark)) await scope.client.hooks.awaitSharedState?.(scope, "record");
-    told = await askPrimary(scope);
+    answer = await askPrimary(scope);
   }
   const refusal = whyInvalid(scope, bookmark);
   if (refusal !== undefined) throw new BookmarkError(refusal);
-  if (told === "untold") return false;
+  if (answer === "unsupported") return false;
   const { timeline } = scope.client.replicationPositions.history;
   if (isCurrent(scope, bookmark)) return true;
-  if (lacksPrimary(told)) {
+  if (lacksPrimary(answer)) {
     throw new UnavailableError(
       "No primary answered, so the bookmark could not be checked: nothing is read or written",
       { kind: "unavailable" },

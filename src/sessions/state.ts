@@ -70,8 +70,8 @@ export interface SessionOperation extends FailoverOperation {
 /** `unreachable`: the primary did not answer. `noPrimary`: none is known, or the server that answered is none. */
 export type NoPosition = "unreachable" | "noPrimary";
 
-/** The position; or `untold`, if the database reports none; or why no primary has told it. */
-export type PositionAnswer = ReplicationPosition | "untold" | NoPosition;
+/** The position; or `unsupported`, if the database reports none; or why no primary has reported it. */
+export type PositionAnswer = ReplicationPosition | "unsupported" | NoPosition;
 
 /** The running question and the next one. Sessions share them, where they may wait for the same promise. */
 export interface PositionQuestions {

@@ -34,7 +34,7 @@ import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
 import { askPrimary, notePrimary } from "./ask-primary.ts";
 import { isCurrent } from "./check-bookmark.ts";
-import { learnTimelines } from "./replica-timeline.ts";
+import { learnTimelines } from "../topology/replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
@@ -134,7 +134,8 @@ function ofPrimary(check: PositionCheck): PositionCheck {
     ...check,
     position: 0n,
     withinMs: 0,
-    judge: (told) => check.judge(told) ?? (told?.role === "primary" ? undefined : check.decline()),
+    judge: (reported) =>
+      check.judge(reported) ?? (reported?.role === "primary" ? undefined : check.decline()),
   };
 }
 
@@ -198,25 +199,25 @@ function checkOf(
     position: bookmark.position,
     withinMs: Math.min(patienceMs, remainingMs(operation, client.runtime.clock.now()) / 2),
     decline: () => behind(endpoint),
-    judge: (told) => {
-      if (!told) {
+    judge: (reported) => {
+      if (!reported) {
         recordNoPosition(endpoint);
         return behind(endpoint);
       }
       if (bookmark.check && isWriter(endpoint.member)) {
-        const isValid = notePrimary(scope, endpoint, lease, told) !== "noPrimary" &&
+        const isValid = notePrimary(scope, endpoint, lease, reported) !== "noPrimary" &&
           isCurrent(scope, bookmark);
         return isValid ? undefined : behind(endpoint);
       }
-      const needed = neededForComparison(client, endpoint, told.databaseName);
+      const needed = neededForComparison(client, endpoint, reported.databaseName);
       for (const one of needed) scope.keep(requestCheck(scope, one));
       if (needed.length > 0 || endpoint.member.isOtherDatabase) return behind(endpoint);
       const timeline = primaryTimeline(client);
-      let place = recordPosition(client, endpoint, lease, told);
+      let place = recordPosition(client, endpoint, lease, reported);
       const mayBeNewer = place.lastCommitAt !== undefined && place.timeline < timeline;
       if (mayBeNewer) {
         learnTimelines(client);
-        place = recordPosition(client, endpoint, lease, told);
+        place = recordPosition(client, endpoint, lease, reported);
       }
       if (hasReached(place, bookmark, timeline)) return undefined;
       // If the primary stands where the replica stands, the next read knows the replica's timeline.

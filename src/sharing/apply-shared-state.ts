@@ -115,7 +115,7 @@ function applyCircuit(
     (adoption.event?.type === "alive" || circuit.phase === "halfOpen") &&
     endpoint.health.state === "alive";
   const event = skipsTrial ? { type: "recovered" as const } : adoption.event;
-  if (event?.type === "told") {
+  if (event?.type === "openedElsewhere") {
     // The process that probes for all goes by its own probes.
     if (isProber(client) && entry.held) return;
     const cause = entry.because === "" ? "" : `: ${entry.because}`;

@@ -39,9 +39,9 @@ export function missingRecord(
 }
 
 /** A server that is listed as a replica may have shown at the login that it is a primary. */
-function runsAsPrimary({ member, lastToldRole }: HealthEndpoint): boolean {
+function runsAsPrimary({ member, announcedRole }: HealthEndpoint): boolean {
   return member.role === "primary" ||
-    (lastToldRole === "primary" && member.endpoint.access !== "readOnly");
+    (announcedRole === "primary" && member.endpoint.access !== "readOnly");
 }
 
 /** The other servers that have not lately reported that they are replicas. One that is down may be the true primary. */

@@ -121,8 +121,8 @@ function followedBy(
   { role, said: lastReport, trend, timeline = 0 }: Member,
   decidedAt: number,
 ): Pick<EndpointReport, "follows"> {
-  const { server, timeline: told, replayedTimeline = Infinity } = lastReport?.report ?? {};
-  if (role !== "replica" || server === undefined || (told ?? replayedTimeline) >= timeline) {
+  const { server, timeline: reported, replayedTimeline = Infinity } = lastReport?.report ?? {};
+  if (role !== "replica" || server === undefined || (reported ?? replayedTimeline) >= timeline) {
     return {};
   }
   const isOneServer = trend?.isBalanced === false && (trend.restartedAt ?? -Infinity) < decidedAt;
@@ -170,6 +170,6 @@ function mayCheck(
 export function isFoundDown(endpoint: SharingEndpoint): boolean {
   const { circuit, shared } = endpoint;
   if (isLoginError(lastErrorOf(endpoint))) return false;
-  if (circuit.phase === "open") return !circuit.isTold;
+  if (circuit.phase === "open") return !circuit.wasOpenedElsewhere;
   return circuit.phase === "halfOpen" && !shared.adopted;
 }

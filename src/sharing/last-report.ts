@@ -66,13 +66,13 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
 
 /** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */
 function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolean {
-  const { shared, shared: { suspicion }, health, failed, member, lastToldRole = member.role } =
+  const { shared, shared: { suspicion }, health, failed, member, announcedRole = member.role } =
     endpoint;
   if (shared.granted?.isRunning) return true;
   const isUnsuspected = health.state === "alive" && !suspicion &&
     !shared.adopted;
   return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
-    (failed > 0 || hasDoubtedRole(client) || lastToldRole !== member.role ||
+    (failed > 0 || hasDoubtedRole(client) || announcedRole !== member.role ||
       settlesDoubt(client, endpoint) || isOverdue(client, endpoint));
 }
 

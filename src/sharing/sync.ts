@@ -205,7 +205,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   stepStoreCircuit(sharedState, { type: "failure", totals, random: random() }, now);
   if (overloaded) {
     const until = now + OVERLOADED_MS * (0.5 + random());
-    stepStoreCircuit(sharedState, { type: "told", until }, now);
+    stepStoreCircuit(sharedState, { type: "openedElsewhere", until }, now);
   }
   const { circuit } = sharedState;
   // Processes that lost the store together do not come back to it together.

@@ -1,5 +1,5 @@
 /**
- * The first round of probes. The first server to say that it is the primary may be an old one, so its claim is held until
+ * The first round of probes. The first server to say that it is the primary may be an old one, so its claim is deferred until
  * the other endpoints have answered. Then all claims are decided in one step, and no call sees a primary that loses.
  *
  * @module
@@ -38,8 +38,8 @@ export function isUnasked({ member }: TopologyEndpoint): boolean {
   return !member.said && !member.absence;
 }
 
-/** Holds a claim until the round ends. Resolves to what `apply` returns then. */
-export async function holdClaim(
+/** Defers a claim until the round ends. Resolves to what `apply` returns then. */
+export async function deferClaim(
   scope: TopologyScope,
   endpoint: TopologyEndpoint,
   probes: Probes,
@@ -98,14 +98,16 @@ function isAnyAwaited(
   );
 }
 
-/** Applies the held claims in the order of the endpoints, so that the first listed wins a tie. */
+/** Applies the deferred claims in the order of the endpoints, so that the first listed wins a tie. */
 function applyClaims(client: TopologyClient, { claims }: FirstRound, probes: Probes): void {
   if (claims.size === 0) return;
   const order = [...client.endpoints.values()];
-  const held = [...claims].toSorted(([one], [other]) => order.indexOf(one) - order.indexOf(other));
+  const deferred = [...claims].toSorted(([one], [other]) =>
+    order.indexOf(one) - order.indexOf(other)
+  );
   claims.clear();
   client.topology = { ...client.topology, firstRoundUntil: Infinity };
-  for (const [, claim] of held) {
+  for (const [, claim] of deferred) {
     claim.apply();
     if (claim.probes === probes) claim.wake();
   }

@@ -40,7 +40,7 @@ export interface TopologyClient extends PoolClient {
   readonly replicationPositions: ReplicationPositions;
   /**
    * The first round of probes. All requests share it, because their probes would otherwise wait for
-   * each other. `undefined`: no claim was held.
+   * each other. `undefined`: no claim was deferred.
    */
   firstRound: FirstRound | undefined;
 }
@@ -49,6 +49,7 @@ export interface TopologyClient extends PoolClient {
 export interface TopologyEndpoint extends PoolEndpoint {
   /** The endpoint's entry in the topology; replaced when the topology changes. */
   member: Member;
+  /** `health/` changes these three. */
   readonly health: { readonly state: "alive" | "suspect" | "down" };
   readonly probes: { readonly answeredAt: number };
   readonly lastError: { readonly kind: OutcomeKind } | undefined;
@@ -99,17 +100,17 @@ export interface TopologyOperation extends ObservabilityOperation {
 
 /**
  * A claim that waits for the end of the first round. `probes` identifies the process or request
- * that holds the claim, which alone may call `wake`.
+ * that has deferred the claim, which alone may call `wake`.
  */
-export interface HeldClaim {
+export interface DeferredClaim {
   readonly probes: object;
   readonly apply: () => void;
   readonly wake: () => void;
 }
 
-/** The claims that are held until the other endpoints have answered (`first-round.ts`). */
+/** The claims that are deferred until the other endpoints have answered (`first-round.ts`). */
 export interface FirstRound {
-  readonly claims: Map<TopologyEndpoint, HeldClaim>;
+  readonly claims: Map<TopologyEndpoint, DeferredClaim>;
   readonly since: number;
 }
 

@@ -137,8 +137,8 @@ export function reservedError(holder: Holder, error: unknown): unknown {
 export function mayHaveWritten({ connection, needsPrimary }: Holder, plan: Plan): boolean {
   const { intent, callsUnknown } = plan.classification;
   if (intent === "read") return callsUnknown === true && needsPrimary;
-  const isTold = (connection?.transactionState ?? connection?.inTransaction) !== undefined;
-  return intent !== "transaction" || !isTold;
+  const isReported = (connection?.transactionState ?? connection?.inTransaction) !== undefined;
+  return intent !== "transaction" || !isReported;
 }
 
 /**

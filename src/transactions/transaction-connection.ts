@@ -276,16 +276,16 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   #errorOf(statement: QueuedStatement | undefined, error: unknown, isKnown: boolean): unknown {
     const { endpoint, lease } = this;
     if (!statement || !endpoint) return error;
-    let told = error;
+    let reported = error;
     if (!lease && isHoldfastError(error)) {
       this.state = "lost";
       this.#lostBy ??= error;
       if (statement.mayCommit) return error;
-      told = error instanceof DeadlineError
+      reported = error instanceof DeadlineError
         ? tooLate(this.terms.timeoutMs, { attempts: 1, endpoint: endpoint.id })
         : transactionLost(endpoint, error);
     }
-    return isKnown && statement.toError ? statement.toError(told) : told;
+    return isKnown && statement.toError ? statement.toError(reported) : reported;
   }
 
   #beginTexts(): readonly [string, ...string[]] {

@@ -129,7 +129,7 @@ export function roleQuestion(
     judge(place) {
       const failure = first?.judge(place);
       if (failure) return failure;
-      if (place) updateTopology(client, { type: "told", id, role: place.role });
+      if (place) updateTopology(client, { type: "announced", id, role: place.role });
       return place?.role === "primary" ? undefined : decline();
     },
   };
@@ -151,7 +151,7 @@ export function endedAtQuestion(
 export function confirmByWrite(endpoint: HealthEndpoint, operation: Operation): void {
   const { client } = operation.scope;
   if (isManaged(client, endpoint) && changesRows(operation)) {
-    updateTopology(client, { type: "told", id: endpoint.id, role: "primary" });
+    updateTopology(client, { type: "announced", id: endpoint.id, role: "primary" });
   }
 }
 

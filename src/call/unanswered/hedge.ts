@@ -72,7 +72,7 @@ export class HedgedRead<R> implements OverdueListener {
     this.#first.start(resolve, reject);
   }
 
-  /** An attempt takes long: starts another one if that is due, and returns when to look again. */
+  /** An attempt takes long: starts another one if that is due, and returns when to check again. */
   overdue(now: number, dueAt: number, current: Attempt<R>): number {
     const operation = this.#operation;
     const { client } = operation.scope;
@@ -106,23 +106,23 @@ export class HedgedRead<R> implements OverdueListener {
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
-    const lookAt = now + watcher.look(now, isBrief);
-    if (decision === "leave") return lookAt;
+    const checkAt = now + watcher.assess(now, isBrief);
+    if (decision === "leave") return checkAt;
     const delayMs = this.#delayMs ?? Infinity;
     if (isLast && [...running.values()].every(({ finding }) => finding !== "slow")) {
       const afterMs = Math.round(now - this.#first.waitsSince);
       const isCopied = mayCopy && actOn(watcher.finding, current, { mayCopy }) === "copy" &&
         this.#send(isBrief ? amongAwake : view, afterMs, true);
       this.#delayMs = undefined;
-      return isCopied ? lookAt : Math.min(lookAt, this.#withoutCopy(current, now));
+      return isCopied ? checkAt : Math.min(checkAt, this.#withoutCopy(current, now));
     }
-    if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
+    if (now < operation.now + delayMs) return Math.min(checkAt, operation.now + delayMs);
     if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;
-    return lookAt;
+    return checkAt;
   }
 
-  /** A late read has got no copy: gives it up if that is due, unless other attempts run. Returns when to look again. */
+  /** A late read has got no copy: gives it up if that is due, unless other attempts run. Returns when to check again. */
   #withoutCopy(current: Attempt<R>, now: number): number {
     const { watcher } = current.timer;
     const goesOn = this.#running?.size === 1 && actOn(watcher.finding, current) === "wait";
@@ -261,7 +261,7 @@ function movesWithoutBudget<R>({ lease, operation }: Attempt<R>): boolean {
   return !lease && !operation.scope.client.settings.isRetryBudgetGiven;
 }
 
-/** Limits the silence of a sent read that gets no copy. Returns when to look again. */
+/** Limits the silence of a sent read that gets no copy. Returns when to check again. */
 function limitIfSent<R>({ lease, timer }: Attempt<R>, now: number): number {
   return lease ? now + timer.watcher.limitSilence(now) : Infinity;
 }

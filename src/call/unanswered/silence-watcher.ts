@@ -2,7 +2,7 @@
  * Watches one attempt without an answer: has its server checked, then asks the server about the connection. What follows from
  * a finding is decided in `rules/silence.ts`.
  *
- * A copy costs little, so `look` finds a read overdue while its health check is still under way. To give a statement up
+ * A copy costs little, so `assess` finds a read overdue while its health check is still under way. To give a statement up
  * needs more, so `check` waits for the result: the silence may be a stall of the server, or a slow login of the check.
  *
  * @module
@@ -49,12 +49,12 @@ export class SilenceWatcher {
   readonly #wasSuspect: boolean;
   /** As it was before: each read that is overtaken makes the endpoint look slower. */
   readonly #latencyMs: number;
-  /** The health check of `look`. */
+  /** The health check of `assess`. */
   #question: "unasked" | "unanswered" | "answered" | "connectionLost" = "unasked";
   #askedAt = 0;
   /** Whether the read gets a copy on another endpoint, while this one's database may be waking up. */
   #awaitsWake: boolean | undefined;
-  /** What the last look found, and the endpoint's last sign of life before it. */
+  /** What the last assessment found, and the endpoint's last sign of life before it. */
   #found: Finding = "slow";
   #foundAfter = 0;
   /** The pause between two liveness checks. It doubles, so a long statement causes few. 0: there was none yet. */
@@ -73,15 +73,15 @@ export class SilenceWatcher {
     this.#latencyMs = attempt.endpoint.member.load.latencyMs;
   }
 
-  /** What the last look found, unless the endpoint has answered since. */
+  /** What the last assessment found, unless the endpoint has answered since. */
   get finding(): Finding {
     const isOver = this.#found === "overdue" && this.#question !== "connectionLost" &&
       this.#heardAt() > this.#foundAfter;
     return isOver ? "slow" : this.#found;
   }
 
-  /** For a read that another endpoint could serve: updates `finding`, and returns the time until the next look. */
-  look(now: number, hasPeer: boolean): number {
+  /** For a read that another endpoint could serve: updates `finding`, and returns the time until the next assessment. */
+  assess(now: number, hasPeer: boolean): number {
     const { endpoint, operation, lease, timer } = this.#attempt;
     const { isSuspect, sleep } = describeServer(operation.scope.client, endpoint, now);
     const isReported = hasOpenedSince(endpoint, operation) || (isSuspect && !this.#wasSuspect);
@@ -91,7 +91,7 @@ export class SilenceWatcher {
     if (leftMs >= 1) this.#found = "slow";
     else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
     this.#foundAfter = this.#heardAt();
-    // Thousands of calls may wait in a queue: the longer they do, the rarer they look.
+    // Thousands of calls may wait in a queue: the longer they do, the rarer they are assessed.
     const pauseMs = Math.max(SILENCE_POLL_MS, timer.ranMs(now) / 4);
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }

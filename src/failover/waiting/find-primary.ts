@@ -67,17 +67,17 @@ export function awaitContest({ client, pending }: FailoverScope): Promise<unknow
 function allOrFirst(scope: FailoverScope): Promise<void> {
   const { clock } = scope.client.runtime;
   const startedAt = clock.now();
-  const looks = [...scope.client.endpoints.values()].map(async (endpoint) => {
+  const probes = [...scope.client.endpoints.values()].map(async (endpoint) => {
     return { endpoint, ...await probeOnNewSession(scope, endpoint) };
   });
   return new Promise((resolve) => {
-    void Promise.all(looks).then(() => resolve());
-    for (const looking of looks) {
-      void looking.then(async ({ alive, endpoint }) => {
+    void Promise.all(probes).then(() => resolve());
+    for (const probe of probes) {
+      void probe.then(async ({ alive, endpoint }) => {
         if (!alive || endpoint.member.role !== "primary") return;
         // A claim of the first round has waited for the other endpoints already.
-        const wasHeld = (scope.client.firstRound?.since ?? -Infinity) >= startedAt;
-        await wait(scope, undefined, wasHeld ? 0 : SILENCE_MS.search);
+        const wasDeferred = (scope.client.firstRound?.since ?? -Infinity) >= startedAt;
+        await wait(scope, undefined, wasDeferred ? 0 : SILENCE_MS.search);
         resolve();
       });
     }

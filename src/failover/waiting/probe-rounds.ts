@@ -218,14 +218,14 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
   }
   const primary = all.find(isKnownPrimary);
   // Failure detection begins by querying all replicas, over the idle connections that a probe would take.
-  const isLookedInto = now - searchingSince < ROUND_MS && primary !== undefined &&
+  const isInvestigated = now - searchingSince < ROUND_MS && primary !== undefined &&
     mayInvestigate(client, primary);
   // Right after a failover the store has two claims to be the primary. It then names none, and only probes can decide.
-  const isTold = primary !== undefined && storeToAsk(client, now) !== undefined;
+  const asksStore = primary !== undefined && storeToAsk(client, now) !== undefined;
   // A probe of the primary that is under way is joined: its answer ends the wait.
   return all.filter((endpoint) =>
     endpoint === primary ||
-    !(isTold || pending.probes.has(endpoint) || (isLookedInto && isFailoverServer(endpoint)))
+    !(asksStore || pending.probes.has(endpoint) || (isInvestigated && isFailoverServer(endpoint)))
   );
 }
 

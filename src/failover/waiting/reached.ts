@@ -18,7 +18,7 @@ import { awaitStore } from "../../sharing/await-store.ts";
 
 /** Whether a database is known to be at the endpoint's address. */
 export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndpoint): boolean {
-  // A late replica has told its position, although it has served no call.
+  // A late replica has reported its position, although it has served no call.
   if (answeredAt(endpoint) > -Infinity || endpoint.positions.size > 0 || isReached(endpoint)) {
     return true;
   }

@@ -178,16 +178,16 @@ function admitReaders(client: FailoverClient): void {
 
 function admitOthers(client: FailoverClient): void {
   const { others } = client.waitQueue;
-  let held: WaitingCall | undefined;
+  let lastKept: WaitingCall | undefined;
   for (const call of others.clear()) {
     // Most calls wait for the same as the one before them.
     if (
-      (!held || !isSameWait(held, call)) &&
+      (!lastKept || !isSameWait(lastKept, call)) &&
       mayGoOn(client, call.policy, call.operation)
     ) {
       endWait(client, call, "admitted");
     } else {
-      held = call;
+      lastKept = call;
       others.add(call);
     }
   }

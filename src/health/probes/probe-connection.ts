@@ -281,18 +281,18 @@ async function runChecks(
   const atLogin = lease ? undefined : connection.loginReport;
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
-  const told = atLogin?.report ?? await withTimeout(
+  const inspection = atLogin?.report ?? await withTimeout(
     connection.inspect(how === "full"),
     bound,
     () => noAnswer(endpoint.id, limitMs),
   );
   const elapsedMs = atLogin?.elapsedMs ?? clock.now() - askedAt;
-  const report = noteReport(client, endpoint, { report: told, elapsedMs });
+  const report = noteReport(client, endpoint, { report: inspection, elapsedMs });
   // The first calls of a process wait for this report, and would wait for the deep check too.
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&
-    client.running > 0 && !told.vitals;
+    client.running > 0 && !inspection.vitals;
   const failed = how === "full" && !isAwaited
-    ? await runDeepHealthCheck(run, connection, bound, { ...told, ...report })
+    ? await runDeepHealthCheck(run, connection, bound, { ...inspection, ...report })
     : undefined;
   endpoint.lastError = undefined;
   endpoint.lacksCredentials &&= false;

@@ -32,7 +32,12 @@ import {
   applySilence,
   isRepeatedPrimaryClaim,
 } from "../../topology/split-brain.ts";
-import { endRoundIfHeard, holdClaim, isEarlyClaim, isUnasked } from "../../topology/first-round.ts";
+import {
+  deferClaim,
+  endRoundIfHeard,
+  isEarlyClaim,
+  isUnasked,
+} from "../../topology/first-round.ts";
 import { neededForComparison } from "../../topology/doubted-database.ts";
 import { earlierCandidate } from "../../topology/presumed-primary.ts";
 import { rivalsOf } from "../../topology/rules/confirmation.ts";
@@ -226,7 +231,7 @@ function applyReport(
   askedAt: number,
 ): boolean {
   if (over || isRemoved(client, endpoint) || !takesTurn(client, endpoint, report)) return false;
-  // A handshake that said "replica" meanwhile has not told the timeline.
+  // A handshake that said "replica" meanwhile has not reported the timeline.
   const { role, said: lastReport } = endpoint.member;
   const isFirst = !lastReport && role === "replica" && report.role === role;
   const isNews = (isFirst || !wasConfirmedSince(endpoint, askedAt)) &&
@@ -271,7 +276,7 @@ function applyAfterRivals(
   for (const other of all.filter(isUnasked)) {
     if (rivals.includes(other) || other.member.role === "primary") scope.keep(probe(scope, other));
   }
-  return holdClaim(scope, endpoint, scope.pending.probes, { report, apply });
+  return deferClaim(scope, endpoint, scope.pending.probes, { report, apply });
 }
 
 /**

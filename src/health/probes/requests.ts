@@ -124,18 +124,18 @@ export function handleHandshake(
     scope.keep(probe(scope, endpoint, { ...loginReport, askedAt }));
   }
   if (toldRole === undefined) return;
-  endpoint.lastToldRole = toldRole;
+  endpoint.announcedRole = toldRole;
   const { role, said: lastReport } = endpoint.member;
   // The probe of an endpoint without calls may replace its connections, whose handshakes would ask for the next one.
   if (toldRole === (isBarred(role) ? lastReport?.report.role : role)) return;
   if (!wasConfirmedSince(endpoint, askedAt)) {
-    updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
+    updateTopology(scope.client, { type: "announced", id: endpoint.id, role: toldRole });
   }
-  if (toldRole !== endpoint.member.role) verifyToldRole(scope, endpoint);
+  if (toldRole !== endpoint.member.role) verifyAnnouncedRole(scope, endpoint);
 }
 
 /** Has an endpoint probed whose handshake has reported another role than the known one. */
-function verifyToldRole(scope: HealthScope, endpoint: HealthEndpoint): void {
+function verifyAnnouncedRole(scope: HealthScope, endpoint: HealthEndpoint): void {
   // The first check of a lone endpoint follows on this connection (`monitor.ts`).
   const { endpoints, runtime, hooks: { sharedMonitoring } } = scope.client;
   const isLone = endpoints.size === 1 && runtime.background && !sharedMonitoring;
@@ -157,7 +157,7 @@ export function handleAnswer(
   endpoint: HealthEndpoint,
   { toldRole }: Connection,
 ): void {
-  if (toldRole !== "primary" || endpoint.lastToldRole === "primary") return;
-  endpoint.lastToldRole = toldRole;
+  if (toldRole !== "primary" || endpoint.announcedRole === "primary") return;
+  endpoint.announcedRole = toldRole;
   if (endpoint.member.role !== "primary") scope.keep(probe(scope, endpoint));
 }

@@ -53,7 +53,7 @@ export interface OpenCircuit extends Rounds {
   /** Openings since it was last closed, from 1: the pause doubles with each. */
   readonly openings: number;
   /** Other processes found the endpoint down, and not this one. */
-  readonly isTold: boolean;
+  readonly wasOpenedElsewhere: boolean;
 }
 
 /** A limited number of trials pass. */
@@ -126,7 +126,7 @@ export type CircuitEvent =
    * Other processes found the endpoint down: no call passes before `until`, by this process's
    * clock.
    */
-  | { readonly type: "told"; readonly until: number }
+  | { readonly type: "openedElsewhere"; readonly until: number }
   | { readonly type: "isolate" }
   | { readonly type: "release" };
 
@@ -181,7 +181,7 @@ export function stepCircuit(
       return circuit.phase === "open" || circuit.phase === "halfOpen"
         ? { phase: "closed", failures: 0, round: round + 1 }
         : circuit;
-    case "told":
+    case "openedElsewhere":
       return openUntil(circuit, event.until);
     case "success":
     case "failure":
@@ -197,7 +197,7 @@ function openUntil(circuit: Circuit, until: number): Circuit {
   if (circuit.phase === "open") return circuit.until < until ? { ...circuit, until } : circuit;
   const openings = circuit.phase === "closed" ? 1 : circuit.openings;
   const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
-  return { phase: "open", until, openings, isTold: true, round };
+  return { phase: "open", until, openings, wasOpenedElsewhere: true, round };
 }
 
 type ResultEvent = Extract<CircuitEvent, Result>;
@@ -231,7 +231,7 @@ function applyToClosed(
 function opened(circuit: Circuit, random: number, now: number, options: CircuitOptions): Circuit {
   const openings = circuit.phase === "halfOpen" ? circuit.openings + 1 : 1;
   const until = now + pauseMs(openings, random, options);
-  return { phase: "open", until, openings, isTold: false, round: circuit.round + 1 };
+  return { phase: "open", until, openings, wasOpenedElsewhere: false, round: circuit.round + 1 };
 }
 
 /** The number of failures in a row after a result. */

@@ -86,7 +86,7 @@ export function adopt(entry: CachedEndpoint, own: OwnView, around: Surroundings)
   }
   if (circuit.phase === "closed" && hasAnswered) return { adopted };
   const until = Math.max(around.now, entry.until) + validMs(around.nextSyncMs);
-  return { event: { type: "told", until }, adopted: { kind: "open" } };
+  return { event: { type: "openedElsewhere", until }, adopted: { kind: "open" } };
 }
 
 /**
@@ -106,7 +106,7 @@ function awaitTurn(
     ? adopted.turnAt ?? now
     : now + (2 * random * fleet * 1_000) / TRIALS_PER_SECOND;
   const until = Math.min(turnAt, now + validMs(nextSyncMs));
-  const event = isAgain && turnAt <= now ? undefined : { type: "told" as const, until };
+  const event = isAgain && turnAt <= now ? undefined : { type: "openedElsewhere" as const, until };
   return { event, adopted: { kind: "held", round, turnAt } };
 }
 
@@ -119,7 +119,8 @@ function returnEvent({ circuit, adopted }: OwnView): CircuitEvent | undefined {
   if (adopted.kind === "isolated") return { type: "release" };
   // If this process itself found the endpoint down, it needs a trial of its own: that others
   // reach the endpoint proves nothing about this process.
-  const isOwn = circuit.phase === "halfOpen" || (circuit.phase === "open" && !circuit.isTold);
+  const isOwn = circuit.phase === "halfOpen" ||
+    (circuit.phase === "open" && !circuit.wasOpenedElsewhere);
   // If the last endpoint of its kind has answered another process, the pause ends, and the next call is the trial.
   return { type: isOwn || adopted.kind === "held" ? "alive" : "recovered" };
 }

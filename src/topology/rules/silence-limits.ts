@@ -24,7 +24,7 @@ export const SILENCE_MS = {
   /**
    * A write that waits for the role of a rival of the primary. `answering`: the server itself has
    * replied to the login. `answered`: the server has reported that it is a primary, and that report
-   * is held until the other servers have answered (`first-round.ts`).
+   * is deferred until the other servers have answered (`first-round.ts`).
    */
   write: { connecting: 450, loggingIn: 2_000, asking: 1_000, answering: 1_500, answered: 10_000 },
   /** A caller that can do without the answer. A server in the same region has replied by then. */

@@ -108,7 +108,7 @@ export type TopologyEvent =
     readonly answeredAt?: number;
   }
   /** A handshake or a status message reported a role. */
-  | { readonly type: "told"; readonly id: string; readonly role: Role }
+  | { readonly type: "announced"; readonly id: string; readonly role: Role }
   /**
    * Other processes report the endpoint's role, which counts like a declared role. `unknown`: they
    * contradict each other.
@@ -198,7 +198,7 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
         updateMember(topology, event.id, (m) => markAbsent(m, event, now)),
         now,
       );
-    case "told":
+    case "announced":
       return updateMember(topology, event.id, (m) => applyHandshake(topology, m, event.role, now));
     case "hinted":
       return applyHint(topology, event.id, event.role);

@@ -37,7 +37,7 @@ const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
  * - timeline: on a replica, the timeline being received. Without a receiver or the privilege to see it, the control
  *   file's timeline is used, which may be too low for a while but never too high.
  * - at: {@link TIMELINE_SINCE} on a promoted primary, or the time of the last replayed commit on a replica whose
- *   receiver is hidden. `src/sessions/replica-timeline.ts` compares the two to correct a timeline that is too low.
+ *   receiver is hidden. `src/topology/replica-timeline.ts` compares the two to correct a timeline that is too low.
  */
 const positionSql = (arrived: string): string =>
   `select ${arrived} as arrived,

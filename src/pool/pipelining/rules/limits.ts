@@ -24,7 +24,7 @@ export type Lane =
 export const MAX_PIPELINE_MS: number = 10;
 /**
  * Reads are pipelined up to this server time although other connections are free: a write to a socket and the wake-up of
- * another server process cost more than running a few lookups in turn (`npm run bench -- --only throughput`).
+ * another server process cost more than running a few lookups in turn.
  */
 const PACKED_MS = 0.8;
 /** … and up to this number, so that a burst still uses several of the server's cores. */

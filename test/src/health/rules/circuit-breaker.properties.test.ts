@@ -42,7 +42,10 @@ const anyEvent: fc.Arbitrary<CircuitEvent> = fc.oneof(
   fc.record({ type: fc.constant("neutral") }),
   { weight: 3, arbitrary: fc.record({ type: fc.constant("trial") }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constantFrom("isolate", "release") }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant("told"), until: fc.nat(30_000) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ type: fc.constant("openedElsewhere"), until: fc.nat(30_000) }),
+  },
 );
 const anyHistory = fc.array(
   fc.record({ event: anyEvent, pause: fc.oneof(fc.nat(50), fc.nat(5_000)), late: fc.nat(4) }),
@@ -71,7 +74,7 @@ function live(
 }
 
 function isResult(event: CircuitEvent): boolean {
-  return !["trial", "isolate", "release", "told"].includes(event.type);
+  return !["trial", "isolate", "release", "openedElsewhere"].includes(event.type);
 }
 
 const MANY = { numRuns: 1_000 };
@@ -81,7 +84,7 @@ test("no call result shortens an open circuit's cooldown", () => {
     fc.property(anyHistory, anyOptions, (history, options) => {
       live(history, options, (before, event, after, now) => {
         if (before.phase !== "open" || now >= before.until || event.type === "isolate") return;
-        if (event.type === "told") {
+        if (event.type === "openedElsewhere") {
           expect(after).toMatchObject({ ...before, until: expect.any(Number) });
         } else expect(after).toBe(before);
         expect(cooldownMs(after, now)).toBeGreaterThanOrEqual(cooldownMs(before, now));
@@ -98,7 +101,7 @@ test("the cooldown stays between cooldownMs and maxCooldownMs", () => {
       const cap = Math.max(options.cooldownMs, options.maxCooldownMs);
       live(history, options, (before, event, after, now) => {
         // How long the others leave it alone is their business.
-        if (after.phase !== "open" || after === before || event.type === "told") return;
+        if (after.phase !== "open" || after === before || event.type === "openedElsewhere") return;
         const pause = cooldownMs(after, now);
         expect(pause).toBeGreaterThanOrEqual(options.cooldownMs - 1e-6);
         expect(pause).toBeLessThanOrEqual(cap + 1e-6);

@@ -44,7 +44,7 @@ describe("stepCircuit()", () => {
       phase: "open",
       until: 1_000,
       openings: 1,
-      isTold: false,
+      wasOpenedElsewhere: false,
       round: 1,
     });
   });
@@ -59,7 +59,7 @@ describe("stepCircuit()", () => {
       return { type: "failure", totals: half(calls), random: 0 };
     };
     expect(after(closedCircuit, 0, [failed(8)]).phase).toBe("closed");
-    expect(after(closedCircuit, 0, [failed(10)])).toMatchObject({ isTold: false });
+    expect(after(closedCircuit, 0, [failed(10)])).toMatchObject({ wasOpenedElsewhere: false });
     const slow: CircuitEvent = { type: "slow", totals: half(10), random: 0 };
     expect(after(closedCircuit, 0, [slow]).phase).toBe("closed");
   });
@@ -72,7 +72,7 @@ describe("stepCircuit()", () => {
     };
     expect(stepCircuit(closedCircuit, slow, 0, CIRCUIT_DEFAULTS)).toBe(closedCircuit);
     expect(after(closedCircuit, 0, [slow], { slowCallRatio: 1 })).toMatchObject({
-      isTold: false,
+      wasOpenedElsewhere: false,
     });
     const trial = after(opened, 1_000, [TRIAL, slow]);
     expect(trial).toMatchObject({ phase: "halfOpen", successes: 1 });
@@ -128,7 +128,7 @@ describe("stepCircuit()", () => {
       phase: "open",
       until: 5_000,
       openings: 2,
-      isTold: false,
+      wasOpenedElsewhere: false,
       round: 3,
     };
     const closed = { phase: "closed", failures: 0, round: 4 };
@@ -154,12 +154,12 @@ describe("stepCircuit()", () => {
 });
 
 describe("stepCircuit() with an outage reported by other processes", () => {
-  const told = (until: number): CircuitEvent => ({ type: "told", until });
+  const told = (until: number): CircuitEvent => ({ type: "openedElsewhere", until });
   const toldCircuit: Circuit = {
     phase: "open",
     until: 5_000,
     openings: 1,
-    isTold: true,
+    wasOpenedElsewhere: true,
     round: 1,
   };
 
@@ -242,7 +242,7 @@ describe("stepCircuit() with broken connections to a responsive endpoint", () =>
   test("opens when half of the calls lose their connection", () => {
     expect(stepCircuit(closedCircuit, broken(10, 5), 0, CIRCUIT_DEFAULTS)).toMatchObject({
       phase: "open",
-      isTold: false,
+      wasOpenedElsewhere: false,
     });
   });
 
@@ -251,7 +251,7 @@ describe("stepCircuit() with broken connections to a responsive endpoint", () =>
       phase: "open",
       until: 9_000,
       openings,
-      isTold: false,
+      wasOpenedElsewhere: false,
       round: 1,
     });
     const event = { type: "answered" } as const;

@@ -68,7 +68,7 @@ const OWN_OPEN: Circuit = {
   phase: "open",
   until: 10_500,
   openings: 1,
-  isTold: false,
+  wasOpenedElsewhere: false,
   round: 2,
 };
 const ISOLATED: Circuit = { phase: "isolated", round: 1 };
@@ -78,14 +78,14 @@ describe("adopt() with an open shared circuit", () => {
     expect(validMs(1_000)).toBe(5_000);
     expect(validMs(10_000)).toBe(30_000);
     const expected = {
-      event: { type: "told", until: 16_000 },
+      event: { type: "openedElsewhere", until: 16_000 },
       ramp: undefined,
       adopted: { kind: "open" },
     };
     expect(adopt(OPEN, OWN, AROUND)).toEqual(expected);
     expect(adopt({ ...OPEN, phase: "halfOpen" }, OWN, AROUND)).toEqual(expected);
     expect(adopt({ ...OPEN, until: 2_000 }, OWN, AROUND).event).toEqual({
-      type: "told",
+      type: "openedElsewhere",
       until: 15_000,
     });
   });
@@ -98,7 +98,9 @@ describe("adopt() with an open shared circuit", () => {
       adopted: undefined,
     });
     // Its own circuit has opened since that answer.
-    expect(adopt(OPEN, { ...knowsBetter, circuit: OWN_OPEN }, AROUND).event?.type).toBe("told");
+    expect(adopt(OPEN, { ...knowsBetter, circuit: OWN_OPEN }, AROUND).event?.type).toBe(
+      "openedElsewhere",
+    );
   });
 
   test("extends a locally opened circuit to the shared cooldown", () => {
@@ -106,14 +108,14 @@ describe("adopt() with an open shared circuit", () => {
     expect(event && stepCircuit(OWN_OPEN, event, 10_000, CIRCUIT_DEFAULTS)).toMatchObject({
       phase: "open",
       until: 16_000,
-      isTold: false,
+      wasOpenedElsewhere: false,
     });
   });
 
   test("closes the adopted circuit after a passed trial, and joins the slow start", () => {
     const ramp = { startedAt: 9_900, overMs: 10_000 };
     const adopted = { kind: "open" } as const;
-    const toldCircuit: Circuit = { ...OWN_OPEN, isTold: true };
+    const toldCircuit: Circuit = { ...OWN_OPEN, wasOpenedElsewhere: true };
     expect(adopt({ ...CLOSED, ramp }, { ...OWN, circuit: toldCircuit, adopted }, AROUND)).toEqual({
       event: { type: "recovered" },
       ramp,
@@ -141,7 +143,7 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
     expect(turnAt({ random: 0.999_999, fleet: 200 })).toBeCloseTo(30_000, 0);
     // Its circuit opens in any case: one trial at a time.
     expect(adopt(HELD, OWN, { ...AROUND, random: 0 }).event).toEqual({
-      type: "told",
+      type: "openedElsewhere",
       until: 10_000,
     });
   });
@@ -149,7 +151,7 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
   test("extends the delay one sync at a time, so that the delay ends if syncs stop", () => {
     const late = { ...AROUND, random: 0.999_999, fleet: 20_000 };
     const first = adopt(HELD, OWN, late);
-    expect(first.event).toEqual({ type: "told", until: 15_000 });
+    expect(first.event).toEqual({ type: "openedElsewhere", until: 15_000 });
     const circuit = stepCircuit(
       OWN.circuit,
       first.event ?? { type: "alive" },
@@ -157,7 +159,7 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
       CIRCUIT_DEFAULTS,
     );
     const next = adopt(HELD, { ...OWN, circuit, adopted: first.adopted }, { ...late, now: 11_000 });
-    expect(next.event).toEqual({ type: "told", until: 16_000 });
+    expect(next.event).toEqual({ type: "openedElsewhere", until: 16_000 });
     expect(next.adopted?.turnAt).toBe(first.adopted?.turnAt);
   });
 

@@ -91,9 +91,10 @@ describe("an old primary that reports itself as a replica", () => {
       says("a", { role: "replica" }),
     );
     expect(roles(silent)["a"]).toBe("outdated");
-    expect(roles(stepTopology(moved, { type: "told", id: "a", role: "replica" }, 9))["a"]).toBe(
-      "outdated",
-    );
+    expect(roles(stepTopology(moved, { type: "announced", id: "a", role: "replica" }, 9))["a"])
+      .toBe(
+        "outdated",
+      );
   });
 
   test("rejoins at once if the database has no generations", () => {
@@ -140,7 +141,7 @@ describe("a server with another system identifier", () => {
     for (
       const event of [
         { type: "assigned", from: "a", to: "b" },
-        { type: "told", id: "b", role: "replica" },
+        { type: "announced", id: "b", role: "replica" },
       ] as const
     ) expect(roles(stepTopology(strange, event, 6))["b"]).toBe("foreign");
     expect(roles(stepTopology(strange, replica("b", 1, { system: "X" }), 7))["b"]).toBe("replica");

@@ -28,7 +28,7 @@ const anyEvent: fc.Arbitrary<TopologyEvent> = fc.oneof(
     weight: 6,
     arbitrary: fc.record({ type: fc.constant("reported"), id: anyId, report: anyReport }),
   },
-  { weight: 2, arbitrary: fc.record({ type: fc.constant("told"), id: anyId, role: anyRole }) },
+  { weight: 2, arbitrary: fc.record({ type: fc.constant("announced"), id: anyId, role: anyRole }) },
   fc.record({ type: fc.constant("assigned"), from: anyId, to: anyId }),
   fc.record({ type: fc.constant("draining"), id: anyId }),
   fc.record({ type: fc.constant("removed"), id: anyId }),
@@ -266,7 +266,7 @@ test("a lone endpoint gets the role that it would get beside one without a say",
     isReadOnly: fc.boolean(),
   }, { requiredKeys: ["role"] });
   const earlier: fc.Arbitrary<TopologyEvent> = fc.oneof(
-    fc.record({ type: fc.constantFrom("told", "hinted"), id, role: anyRole }),
+    fc.record({ type: fc.constantFrom("announced", "hinted"), id, role: anyRole }),
     fc.record({ type: fc.constantFrom("missed", "draining"), id }),
     fc.record({ type: fc.constant("assigned"), from: id, to: id }),
   );

@@ -58,7 +58,7 @@ describe("stepTopology() with generations", () => {
 
   test("keeps a restarted old primary outdated until it follows the new primary", () => {
     const moved = after(declared, claims("a", 1), claims("b", 2));
-    const zombie = after(moved, claims("a", 1), { type: "told", id: "a", role: "primary" });
+    const zombie = after(moved, claims("a", 1), { type: "announced", id: "a", role: "primary" });
     expect(roles(zombie)["a"]).toBe("outdated");
     expect(roles(eachSecond(zombie, follows("a", 2), follows("a", 2)))["a"]).toBe("replica");
   });
@@ -153,19 +153,19 @@ describe("stepTopology() without generations", () => {
 
 describe("stepTopology() with a role from a handshake", () => {
   test("accepts the role replica at once", () => {
-    const told = after(declared, { type: "told", id: "a", role: "replica" });
+    const told = after(declared, { type: "announced", id: "a", role: "replica" });
     expect(roles(told)["a"]).toBe("replica");
   });
 
   test("never makes an endpoint the primary", () => {
-    const told: TopologyEvent = { type: "told", id: "b", role: "primary" };
+    const told: TopologyEvent = { type: "announced", id: "b", role: "primary" };
     expect(stepTopology(declared, told, 1)).toBe(declared);
     const unknown = topology(member("u", { role: "unknown" }));
     expect(stepTopology(unknown, { ...told, id: "u" }, 1)).toBe(unknown);
   });
 
   test("confirms the current primary once, and ignores repeats", () => {
-    const told: TopologyEvent = { type: "told", id: "a", role: "primary" };
+    const told: TopologyEvent = { type: "announced", id: "a", role: "primary" };
     const once = stepTopology(declared, told, 1);
     expect(once.members[0]?.confirmedAt).toBe(1);
     expect(stepTopology(once, told, 2)).toBe(once);

@@ -115,7 +115,9 @@ export class Isolate {
       own.ownRamp = { startedAt: this.clock.now(), overMs: OWN_RAMP_MS };
     }
     this.count(index);
-    if (own.circuit.phase === "open" && before.phase !== "open" && !own.circuit.isTold) {
+    if (
+      own.circuit.phase === "open" && before.phase !== "open" && !own.circuit.wasOpenedElsewhere
+    ) {
       this.correspondent.hasNews(index);
     }
     this.wake();

@@ -130,7 +130,7 @@ test("play() detects health checks that do not back off", () => {
 test("play() detects trials of a held endpoint that scale with the fleet", () => {
   const adopt: Machine["adopt"] = (entry, own, around) => {
     const adoption = MACHINE.adopt(entry, own, around);
-    if (!entry.held || adoption.event?.type !== "told") return adoption;
+    if (!entry.held || adoption.event?.type !== "openedElsewhere") return adoption;
     return { ...adoption, event: { type: "alive" } };
   };
   const changes = away("primary", 3 * MINUTE_MS, 7 * MINUTE_MS);
@@ -153,8 +153,8 @@ test("play() detects a recovered endpoint that never gets its traffic back", () 
     const adoption = MACHINE.adopt(...args);
     const { event } = adoption;
     if (event?.type === "recovered") return { ...adoption, event: undefined };
-    return event?.type === "told"
-      ? { ...adoption, event: { type: "told", until: Infinity } }
+    return event?.type === "openedElsewhere"
+      ? { ...adoption, event: { type: "openedElsewhere", until: Infinity } }
       : adoption;
   };
   expect(breachOf({ adopt })).toMatch(/replica1 does not get its share/);

@@ -36,7 +36,7 @@ export function wordsOf(
     const silentForMs = now - failingSince;
     const isSilent = failingSince > answeredAt && silentForMs < USED_MS;
     const always = { id, checks: true, ...trial, ...(isSilent && { silent: true, silentForMs }) };
-    if (circuit.phase === "open" && !circuit.isTold) {
+    if (circuit.phase === "open" && !circuit.wasOpenedElsewhere) {
       return { ...always, saw: "down", agoMs: now - failedAt };
     }
     if (now - answeredAt > USED_MS) return always;

@@ -9,10 +9,12 @@
  * @module
  */
 
-import type { SessionClient } from "./state.ts";
+import type { TopologyClient } from "./state.ts";
 
 /** Raises the timeline of each replica that is found to follow the primary. */
-export function learnTimelines({ replicationPositions, endpoints, topology }: SessionClient): void {
+export function learnTimelines(
+  { replicationPositions, endpoints, topology }: TopologyClient,
+): void {
   const { primary } = replicationPositions.history;
   if (!primary) return;
   const { system, timeline, position, timelineSince = Infinity } = primary;

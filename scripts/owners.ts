@@ -1,0 +1,214 @@
+/**
+ * Checks that each field of a client and of its endpoints is changed only by the folder that declares it.
+ * `src/README.md` says who owns which state.
+ *
+ * @module
+ */
+
+import { globSync } from "node:fs";
+import { join, relative } from "node:path";
+import { type Node, SyntaxKind } from "typescript/unstable/ast";
+import * as is from "typescript/unstable/ast/is";
+import { API, type NodeHandle, type Project, type Type } from "typescript/unstable/sync";
+import { ROOT } from "./step.ts";
+
+/** The folders of `src/` whose fields are checked. */
+const OWNERS: readonly string[] = [
+  "observability",
+  "pool",
+  "topology",
+  "health",
+  "routing",
+  "call",
+  "sharing",
+  "failover",
+  "sessions",
+  "exactly-once",
+  "listening",
+  "client",
+];
+
+/** The record of one call, which all steps of its path share. */
+const OF_ONE_CALL = /^(?:\w*Operation|Call)$/;
+
+/** `Load` is public, and so declared in `model/`. Its other fields belong to `health/`. */
+const OWNERS_OF_LOAD: Readonly<Record<string, string>> = {
+  credit: "routing",
+  isInRotation: "routing",
+  wroteAt: "call",
+  acknowledgedAt: "call",
+  committedAt: "call",
+  reached: "topology",
+};
+
+/** The fields that one file outside their folder may change, with the reason. */
+const EXCEPTIONS: Readonly<Record<string, string>> = {
+  "src/topology/replication-positions.ts Lease.server":
+    "a note for this folder alone, which has to end with the connection",
+  "src/transactions/begin.ts Lease.onlyReads":
+    "a note for this file alone, which has to end with the connection",
+  "src/topology/update-topology.ts Load.lagMs":
+    "the lag has to be gone before the event of the new role, and health/ is above",
+  "src/holdfast.ts SessionClient.currentSession":
+    "the public class creates it, after the client's state",
+  "adapters/integrations/cloudflare/pool/checkout.ts PoolProxyClient.onLost":
+    "a callback for the object's only user",
+  "adapters/integrations/pg/config/owned-client.ts OwnWrites.shared":
+    "carried over from the last client for the same database, before the first call",
+  "adapters/integrations/pg/config/owned-client.ts CallClient.hasWarnedOfPooler":
+    "carried over in the same way",
+};
+
+/** The methods of arrays, maps and sets that change them. */
+const MUTATORS = new Set(["add", "clear", "delete", "pop", "push", "set", "shift", "splice"]);
+const COLLECTIONS = new Set(["Array", "Map", "Set", "WeakMap", "WeakSet"]);
+
+/** A change of another folder's field. */
+export interface ForeignWrite {
+  readonly file: string;
+  readonly line: number;
+  /** `Lease.heardAt` */
+  readonly field: string;
+  readonly owner: string;
+}
+
+/** For `npm run check`: the problems, or an empty string. */
+export function checkOwners(): string {
+  const writes = foreignWrites(ROOT);
+  const keyOf = ({ file, field }: ForeignWrite): string => `${file} ${field}`;
+  const refused = writes.filter((one) => !(keyOf(one) in EXCEPTIONS));
+  const unused = Object.keys(EXCEPTIONS).filter((key) => !writes.some((one) => keyOf(one) === key));
+  return [
+    ...refused.map(({ file, line, field, owner }) =>
+      `${file}:${line} changes ${field}, which belongs to src/${owner}/. Call a function there, or move the field.`
+    ),
+    ...unused.map((key) => `scripts/owners.ts: remove the unused exception "${key}".`),
+  ].join("\n");
+}
+
+/** The foreign writes in `src/` and `adapters/` of the project at `root`. */
+export function foreignWrites(root: string): ForeignWrite[] {
+  const api = new API({ cwd: root });
+  try {
+    const config = join(root, "tsconfig.json");
+    const project = api.updateSnapshot({ openProject: config }).getProject(config);
+    if (!project) throw new Error(`${config} cannot be opened`);
+    const files = globSync("{src,adapters}/**/*.ts", { cwd: root }).toSorted();
+    return files.flatMap((file) => writesIn(project, root, file.replaceAll("\\", "/")));
+  } finally {
+    api.close();
+  }
+}
+
+function writesIn(project: Project, root: string, file: string): ForeignWrite[] {
+  const source = project.program.getSourceFile(join(root, file));
+  if (!source) throw new Error(`${file} is not part of tsconfig.json`);
+  const writes: ForeignWrite[] = [];
+  const visit = (node: Node): void => {
+    for (const declaration of changedFields(project, node)) {
+      const { field, owner } = describe(declaration, root);
+      if (owner === undefined || owner === folderOf(file)) continue;
+      const line = source.getLineAndCharacterOfPosition(node.getStart()).line + 1;
+      writes.push({ file, line, field, owner });
+    }
+    node.forEachChild(visit);
+  };
+  visit(source);
+  return writes;
+}
+
+/** The declarations of the fields that the node changes. A class may change those that it inherits. */
+function changedFields(project: Project, node: Node): Node[] {
+  const { checker } = project;
+  const writable = (object: Node, name: string): Node[] =>
+    object.kind === SyntaxKind.ThisKeyword
+      ? []
+      : writableDeclarations(project, checker.getTypeAtLocation(object), name);
+  if (is.isPropertyAccessExpression(node) && isAssigned(node)) {
+    return writable(node.expression, node.name.text);
+  }
+  if (
+    is.isElementAccessExpression(node) && is.isStringLiteral(node.argumentExpression) &&
+    isAssigned(node)
+  ) {
+    return writable(node.expression, node.argumentExpression.text);
+  }
+  if (!is.isCallExpression(node) || !is.isPropertyAccessExpression(node.expression)) return [];
+  const { expression: receiver, name: method } = node.expression;
+  const [object, fields] = node.arguments;
+  if (method.text === "assign" && object && fields && is.isObjectLiteralExpression(fields)) {
+    const type = checker.getTypeAtLocation(fields);
+    const names = type ? checker.getPropertiesOfType(type).map(({ name }) => name) : [];
+    return names.flatMap((name) => writable(object, name));
+  }
+  if (!MUTATORS.has(method.text)) return [];
+  const type = checker.getTypeAtLocation(receiver);
+  // Every wait adds itself to a `CancelSet`, which is made for that.
+  const isCollection = COLLECTIONS.has(type?.getSymbol()?.name ?? "") &&
+    type?.getAliasSymbol()?.name !== "CancelSet";
+  return isCollection ? fieldsReadBy(project, receiver) : [];
+}
+
+/** The declarations of the field in `object.field`, or of the one from which a variable was destructured. */
+function fieldsReadBy({ checker }: Project, expression: Node): Node[] {
+  const declarations = resolved(checker.getSymbolAtLocation(expression)?.declarations);
+  if (is.isPropertyAccessExpression(expression)) return declarations;
+  return declarations.filter(is.isBindingElement).flatMap((element) => {
+    const type = checker.getTypeAtLocation(element.parent);
+    return resolved(type && checker.getPropertyOfType(type, nameOf(element))?.declarations);
+  });
+}
+
+/** Whether the expression is the target of an assignment, also in a pattern, or of `++`, `--` or `delete`. */
+function isAssigned(node: Node): boolean {
+  const { parent } = node;
+  if (is.isBinaryExpression(parent)) {
+    const { kind } = parent.operatorToken;
+    return parent.left === node && kind >= SyntaxKind.FirstAssignment &&
+      kind <= SyntaxKind.LastAssignment;
+  }
+  if (is.isPrefixUnaryExpression(parent) || is.isPostfixUnaryExpression(parent)) {
+    return [SyntaxKind.PlusPlusToken, SyntaxKind.MinusMinusToken].includes(parent.operator);
+  }
+  const isPattern = is.isArrayLiteralExpression(parent) || is.isObjectLiteralExpression(parent) ||
+    is.isPropertyAssignment(parent);
+  return isPattern ? isAssigned(parent) : is.isDeleteExpression(parent);
+}
+
+/** Base types count too: a folder does not become an owner by declaring a field again. */
+function writableDeclarations(project: Project, type: Type | undefined, name: string): Node[] {
+  if (!type) return [];
+  const own = resolved(project.checker.getPropertyOfType(type, name)?.declarations);
+  const bases = type.isClassOrInterface() ? type.getBaseTypes() ?? [] : [];
+  const inherited = bases.flatMap((base) => writableDeclarations(project, base, name));
+  return [...new Set([...own, ...inherited])].filter((one) => !isReadonly(one));
+}
+
+function isReadonly(declaration: Node): boolean {
+  return declaration.forEachChild(({ kind }) => kind === SyntaxKind.ReadonlyKeyword) === true;
+}
+
+function resolved(handles: readonly NodeHandle[] = []): Node[] {
+  return handles.flatMap((handle) => handle.resolve() ?? []);
+}
+
+/** `owner` is `undefined` for a field that is not checked. */
+function describe(declaration: Node, root: string): { field: string; owner: string | undefined } {
+  const [record, name] = [nameOf(declaration.parent), nameOf(declaration)];
+  const field = `${record}.${name}`;
+  const folder = folderOf(relative(root, declaration.getSourceFile().fileName));
+  if (folder === "model" && record === "Load") {
+    return { field, owner: OWNERS_OF_LOAD[name] ?? "health" };
+  }
+  const isChecked = folder !== undefined && OWNERS.includes(folder) && !OF_ONE_CALL.test(record);
+  return { field, owner: isChecked ? folder : undefined };
+}
+
+function nameOf(node: Node): string {
+  const name = node.forEachChild((child) => is.isIdentifier(child) ? child.text : undefined);
+  return name ?? "{}";
+}
+
+function folderOf(file: string): string | undefined {
+  return /^src[/\\]([^/\\]+)[/\\]/.exec(file)?.[1];
+}
