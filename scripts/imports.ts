@@ -26,9 +26,11 @@ export function checkLayers(): string {
   );
   return [
     ...imports.filter((one) => !isAllowed(one)).map(([from, to]) =>
-      `${from} imports ${to}, which scripts/layers.ts does not allow.`
+      `${from} imports ${to}, against the layers (scripts/layers.ts). Move the code down, or call it through a hook.`
     ),
-    ...inCircles(acyclic).map(([from, to]) => `${from} imports ${to}, in a circle.`),
+    ...inCircles(acyclic).map(([from, to]) =>
+      `${from} imports ${to}, in a circle. Move what both need into one of them, or into a third file.`
+    ),
   ].join("\n");
 }
 

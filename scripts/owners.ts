@@ -2,6 +2,9 @@
  * Checks that each field of a client and of its endpoints is changed only by the folder that declares it.
  * `src/README.md` says who owns which state.
  *
+ * It goes by the declaration that the compiler finds. So it misses a change through a computed key, through a type of the
+ * same shape, or in a function of a lower folder that is given the field, such as `record` of `time/window.ts`.
+ *
  * @module
  */
 
@@ -53,6 +56,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
     "the public class creates it, after the client's state",
   "adapters/integrations/cloudflare/pool/checkout.ts PoolProxyClient.onLost":
     "a callback for the object's only user",
+  "adapters/integrations/pg/waiting/checkouts.ts Suspension.onPause": "a set of listeners",
   "adapters/integrations/pg/config/owned-client.ts OwnWrites.shared":
     "carried over from the last client for the same database, before the first call",
   "adapters/integrations/pg/config/owned-client.ts CallClient.hasWarnedOfPooler":
@@ -80,7 +84,7 @@ export function checkOwners(): string {
   const unused = Object.keys(EXCEPTIONS).filter((key) => !writes.some((one) => keyOf(one) === key));
   return [
     ...refused.map(({ file, line, field, owner }) =>
-      `${file}:${line} changes ${field}, which belongs to src/${owner}/. Call a function there, or move the field.`
+      `${file}:${line} changes ${field}, which belongs to src/${owner}/. Call a function there, or move the field (src/README.md#who-owns-which-state).`
     ),
     ...unused.map((key) => `scripts/owners.ts: remove the unused exception "${key}".`),
   ].join("\n");
@@ -123,7 +127,7 @@ function changedFields(project: Project, node: Node): Node[] {
   const writable = (object: Node, name: string): Node[] =>
     object.kind === SyntaxKind.ThisKeyword
       ? []
-      : writableDeclarations(project, checker.getTypeAtLocation(object), name);
+      : writableDeclarations(project, typeOf(project, object), name);
   if (is.isPropertyAccessExpression(node) && isAssigned(node)) {
     return writable(node.expression, node.name.text);
   }
@@ -136,26 +140,37 @@ function changedFields(project: Project, node: Node): Node[] {
   if (!is.isCallExpression(node) || !is.isPropertyAccessExpression(node.expression)) return [];
   const { expression: receiver, name: method } = node.expression;
   const [object, fields] = node.arguments;
-  if (method.text === "assign" && object && fields && is.isObjectLiteralExpression(fields)) {
-    const type = checker.getTypeAtLocation(fields);
+  if (method.text === "assign" && object && fields) {
+    const type = typeOf(project, fields);
     const names = type ? checker.getPropertiesOfType(type).map(({ name }) => name) : [];
     return names.flatMap((name) => writable(object, name));
   }
   if (!MUTATORS.has(method.text)) return [];
-  const type = checker.getTypeAtLocation(receiver);
+  const type = typeOf(project, receiver);
   // Every wait adds itself to a `CancelSet`, which is made for that.
   const isCollection = COLLECTIONS.has(type?.getSymbol()?.name ?? "") &&
     type?.getAliasSymbol()?.name !== "CancelSet";
   return isCollection ? fieldsReadBy(project, receiver) : [];
 }
 
-/** The declarations of the field in `object.field`, or of the one from which a variable was destructured. */
-function fieldsReadBy({ checker }: Project, expression: Node): Node[] {
+/** Without `undefined`, which `?.` adds. */
+function typeOf({ checker }: Project, expression: Node): Type | undefined {
+  const type = checker.getTypeAtLocation(expression);
+  return type && checker.getNonNullableType(type);
+}
+
+/** The declarations of the field in `object.field`, or of the one with which a variable was initialised. */
+function fieldsReadBy(project: Project, expression: Node): Node[] {
+  const { checker } = project;
+  if (is.isNonNullExpression(expression)) return fieldsReadBy(project, expression.expression);
   const declarations = resolved(checker.getSymbolAtLocation(expression)?.declarations);
   if (is.isPropertyAccessExpression(expression)) return declarations;
-  return declarations.filter(is.isBindingElement).flatMap((element) => {
-    const type = checker.getTypeAtLocation(element.parent);
-    return resolved(type && checker.getPropertyOfType(type, nameOf(element))?.declarations);
+  return declarations.flatMap((variable) => {
+    if (is.isVariableDeclaration(variable) && variable.initializer) {
+      return fieldsReadBy(project, variable.initializer);
+    }
+    const type = is.isBindingElement(variable) ? typeOf(project, variable.parent) : undefined;
+    return resolved(type && checker.getPropertyOfType(type, nameOf(variable))?.declarations);
   });
 }
 
@@ -170,9 +185,10 @@ function isAssigned(node: Node): boolean {
   if (is.isPrefixUnaryExpression(parent) || is.isPostfixUnaryExpression(parent)) {
     return [SyntaxKind.PlusPlusToken, SyntaxKind.MinusMinusToken].includes(parent.operator);
   }
-  const isPattern = is.isArrayLiteralExpression(parent) || is.isObjectLiteralExpression(parent) ||
+  const isPart = is.isParenthesizedExpression(parent) || is.isAsExpression(parent) ||
+    is.isArrayLiteralExpression(parent) || is.isObjectLiteralExpression(parent) ||
     is.isPropertyAssignment(parent);
-  return isPattern ? isAssigned(parent) : is.isDeleteExpression(parent);
+  return isPart ? isAssigned(parent) : is.isDeleteExpression(parent);
 }
 
 /** Base types count too: a folder does not become an owner by declaring a field again. */
@@ -199,6 +215,10 @@ function describe(declaration: Node, root: string): { field: string; owner: stri
   const folder = folderOf(relative(root, declaration.getSourceFile().fileName));
   if (folder === "model" && record === "Load") {
     return { field, owner: OWNERS_OF_LOAD[name] ?? "health" };
+  }
+  // Each folder declares the hooks that it calls, but does not set them.
+  if (folder !== undefined && OWNERS.includes(folder) && record.endsWith("Hooks")) {
+    return { field, owner: "client" };
   }
   const isChecked = folder !== undefined && OWNERS.includes(folder) && !OF_ONE_CALL.test(record);
   return { field, owner: isChecked ? folder : undefined };

@@ -95,7 +95,9 @@ export interface Suspension {
  */
 export interface Capability {
   /** Its part of a new client's state. Starts no timer. */
-  state?(client: ClientState): Partial<ClientState>;
+  state?(
+    client: ClientState,
+  ): Partial<Pick<ClientState, "alerting" | "sharedState" | "tokenTexts">>;
   /** Its part in each call. */
   callHooks?(client: ClientState): Partial<CallHooks>;
   /** Starts its background tasks, with the first call, and returns their hooks. */

@@ -16,10 +16,10 @@ export function requestRoleCheck({ roleCheck }: TopologyEndpoint): void {
   roleCheck.isWanted = true;
 }
 
-/** A probe that began at `askedAt` has ended without a role report. */
-export function noteRoleChecked({ roleCheck }: TopologyEndpoint, askedAt: number): void {
+/** A probe has ended, even if without a role report. It speaks for the time `at`. */
+export function noteRoleChecked({ roleCheck }: TopologyEndpoint, at: number): void {
   roleCheck.isWanted = false;
-  roleCheck.checkedAt = Math.max(roleCheck.checkedAt, askedAt);
+  roleCheck.checkedAt = Math.max(roleCheck.checkedAt, at);
 }
 
 /** The endpoint has reported its role itself, which counts for more than the store's record. */

@@ -16,6 +16,7 @@ const DECLARATIONS = {
       readonly seen: Map<string, number>;
       readonly cancels: CancelSet;
     }
+    export interface HealthHooks { onSlow?(): void }
     export interface HealthOperation { attempts: number }
     export class Holder { isTainted = false; add(): void {} }`,
 };
@@ -42,6 +43,10 @@ const REFUSED = [
     "interface Again extends HealthEndpoint { failed: number } (endpoint as Again).failed = 0;",
     "HealthEndpoint.failed",
   ],
+  ["const alias = endpoint.seen; alias.clear();", "HealthEndpoint.seen"],
+  ["[endpoint].at(0)?.seen.clear();", "HealthEndpoint.seen"],
+  ["const patch = { failed: 0 }; Object.assign(endpoint, patch);", "HealthEndpoint.failed"],
+  ["(endpoint.failed as number) = 0;", "HealthEndpoint.failed"],
   ["load.lagMs = 0;", "Load.lagMs"],
 ] as const;
 
@@ -71,6 +76,8 @@ beforeAll(() => {
     }),
     ...DECLARATIONS,
     ...Object.fromEntries(cases.map((code, i) => [`src/routing/case-${i}.ts`, PRELUDE + code])),
+    "src/health/hook.ts":
+      `import type { HealthHooks } from "./state.ts"; ({} as HealthHooks).onSlow = () => {};`,
     "src/health/own.ts": `${PRELUDE} endpoint.failed++; load.lagMs = 0;`,
   };
   for (const [file, text] of Object.entries(files)) {
@@ -91,5 +98,12 @@ test.each(ALLOWED)("another folder may run %s", (code) => {
 });
 
 test("a folder may change its own fields", () => {
-  expect(writes.filter(({ file }) => file.startsWith("src/health/"))).toEqual([]);
+  expect(writes.filter(({ file }) => file === "src/health/own.ts")).toEqual([]);
+});
+
+test("a folder may not set a hook that it declares", () => {
+  expect(writes.filter(({ file }) => file === "src/health/hook.ts")).toMatchObject([{
+    field: "HealthHooks.onSlow",
+    owner: "client",
+  }]);
 });

@@ -42,8 +42,8 @@ export async function runDeepHealthCheck(
   // With a store the figure may be another process's, and expires by its age.
   if (known.role !== "replica" || !(keepsLag || client.hooks.sharedMonitoring)) {
     load.lagMs = undefined;
-  } // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if ((keepsLag || endpoint.isLagWanted) && failedMeasurement === undefined) {
+  } else if ((keepsLag || endpoint.isLagWanted) && failedMeasurement === undefined) {
+    // A replica that cannot be measured is in trouble, and keeps its last known lag as the better guess.
     endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };
   }
