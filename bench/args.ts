@@ -81,7 +81,6 @@ Compares holdfast with its alternatives:
               pg-copy-streams; also with a slow consumer, and beside one million
 
 All but core start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their range.
-Everything takes up to an hour.
 
   --json          print one JSON object at the end and nothing else
   --quick         fewer and shorter rounds: a smoke test, too noisy to quote

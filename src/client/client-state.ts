@@ -79,7 +79,11 @@ export interface Suspension {
   readonly isPaused: boolean;
   /** Whether no probe may begin. A call that outlasts its request's promise still needs them. */
   readonly stopsProbes: boolean;
-  /** From now on every call in a request of Vercel uses that request's `waitUntil`. `idleMs`: how long the client has to be without a call before its connections are closed. */
+  /**
+   * From now on every call in a request of Vercel uses that request's `waitUntil`.
+   *
+   * @param idleMs how long the client has to be without a call before its connections are closed
+   */
   attach(idleMs?: number | null): void;
   /** A call begins. `waitUntil`: that of its session. */
   noteCall(waitUntil?: WaitUntil): void;

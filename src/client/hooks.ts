@@ -43,13 +43,12 @@ export function combineHooks(client: ClientState): Hooks {
   const all = [CALL_HOOKS, ...client.capabilities.map((one) => one.callHooks?.(client) ?? {})];
   const hooks = Object.assign({}, ...all) as Hooks; // `CALL_HOOKS` has what is required
   const ending = all.filter((one) => one.ended !== undefined);
-  if (ending.length === 1) return hooks;
-  return {
-    ...hooks,
-    ended(scope, operation) {
+  if (ending.length > 1) {
+    hooks.ended = (scope, operation) => {
       for (const one of ending) one.ended?.(scope, operation);
-    },
-  };
+    };
+  }
+  return hooks;
 }
 
 /** Adds the hooks of a background task that has started. */

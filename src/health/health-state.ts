@@ -51,8 +51,8 @@ export function suspect(client: HealthClient, endpoint: HealthEndpoint): void {
 }
 
 /**
- * A call repeats a login that was a probe. As the attempts of a write, these count for the circuit breaker, and do not take
- * the endpoint down.
+ * A call retries a probe's failed login. Such failures count for the circuit breaker, as a write's attempts do, but must
+ * not add up to the failures in a row after which the endpoint is down.
  */
 export function noteLoginRetry(endpoint: HealthEndpoint): void {
   endpoint.health = { ...endpoint.health, failures: 0 };

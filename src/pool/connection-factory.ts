@@ -13,7 +13,7 @@ import type { Connector } from "../ports/connector.ts";
 import type { Timer } from "../ports/runtime.ts";
 import { isAnyUsable } from "./lease.ts";
 import { openConnection } from "./open-connection.ts";
-import type { PoolCounts } from "./pool-counts.ts";
+import { type PoolCounts, recordConnect } from "./pool-counts.ts";
 import { cancelAll, type CancelSet } from "../async/wait.ts";
 import { type Backoff, backoffMs, nthDraw } from "../time/backoff.ts";
 import type { PoolParts } from "./pool-parts.ts";
@@ -256,7 +256,7 @@ export class ConnectionFactory {
       permits.connecting--;
       counts.refusal = undefined;
       counts.fullPause = undefined;
-      counts.connectMs = clock.now() - askedAt;
+      recordConnect(counts, clock.now() - askedAt);
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);
     } catch (thrown) {

@@ -18,7 +18,7 @@ import {
   type Plans,
 } from "../statement/statement-cache.ts";
 import { Pool } from "./pool.ts";
-import type { PoolStats } from "./pool-counts.ts";
+import { type PoolStats, recordConnect } from "./pool-counts.ts";
 import type { PoolLimits } from "./pool-limits.ts";
 import { noResponse } from "./pool-failure.ts";
 import { type CancelSet, withTimeout } from "../async/wait.ts";
@@ -138,7 +138,7 @@ export class PoolProxy {
     const askedAt = this.terms.clock.now();
     const connection = await this.open(this.cancels, endsAt - askedAt);
     try {
-      this.pool.counts.connectMs = this.terms.clock.now() - askedAt;
+      recordConnect(this.pool.counts, this.terms.clock.now() - askedAt);
       const told = await this.#within(ask(connection), endsAt);
       this.pool.adopt(connection, askedAt);
       return told;

@@ -38,7 +38,7 @@ const PAUSE_MS = 5, MAX_PAUSES = 100;
 /** The writes of several clients' sessions to one database, which each of them has to read like its own. */
 export interface SharedWrites {
   count: number;
-  /** The latest position that one of them was told, and how many writes it covers. */
+  /** The latest position that one of them has received, and how many writes it covers. */
   covered?: { readonly count: number; readonly bookmark: Bookmark } | undefined;
   /** Whether one of them reads from replicas, so that all ask for the position after a write. */
   isWanted?: boolean;
@@ -280,22 +280,22 @@ export class OwnWrites {
     const writtenAt = this.#writtenAt;
     this.#running++;
     this.#askedAt = this.#client.runtime.clock.now();
-    const asked = ask(scope).then((told) => {
+    const asked = ask(scope).then((answer) => {
       this.#running--;
       const isLast = upTo === this.#written;
-      if (told === "unsupported") {
+      if (answer === "unsupported") {
         this.#hasNoPositions = true;
         this.#pinnedUntil = Math.max(this.#pinnedUntil, this.#writtenAt + this.#pinMs);
-      } else if (typeof told === "object") {
-        this.take(told, writtenAt);
+      } else if (typeof answer === "object") {
+        this.take(answer, writtenAt);
         if (shared && count >= (shared.covered?.count ?? 0)) {
-          shared.covered = { count, bookmark: told };
+          shared.covered = { count, bookmark: answer };
         }
-        this.#coverUpTo(told.timeline);
+        this.#coverUpTo(answer.timeline);
         this.#covered = isLast ? this.#written : Math.max(this.#covered, upTo);
         if (isLast) this.#uncovered = undefined;
       }
-      return told;
+      return answer;
     });
     this.#question = { scope, upTo, answer: asked };
     scope.keep(asked);

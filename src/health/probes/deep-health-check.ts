@@ -39,11 +39,11 @@ export async function runDeepHealthCheck(
   const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
   const keepsLag = isKept || checksFollowCalls(client, endpoint);
   endpoint.lagReading = undefined;
-  // With a store the figure may be another process's, and expires by its age.
+  // With a store the figure may be another process's, and expires by its age. A replica whose measurement has failed
+  // keeps its last known lag, which is the better guess.
   if (known.role !== "replica" || !(keepsLag || client.hooks.sharedMonitoring)) {
     load.lagMs = undefined;
   } else if ((keepsLag || endpoint.isLagWanted) && failedMeasurement === undefined) {
-    // A replica that cannot be measured is in trouble, and keeps its last known lag as the better guess.
     endpoint.applyDelayMs = applyDelayMs;
     endpoint.lagReading = { report: known, lagMs, at };
   }

@@ -89,7 +89,10 @@ export function requestProbe(client: HealthClient, endpoint: HealthEndpoint): vo
   planProbes(client);
 }
 
-/** As `requestProbe`, where other processes contradict this one: the process that checks for all does not do. */
+/**
+ * As `requestProbe`, for an endpoint of which other processes report another role. This process then checks it itself,
+ * even if another one does the health checks for all.
+ */
 export function requestOwnProbe(client: HealthClient, endpoint: HealthEndpoint): void {
   endpoint.probes.isContradicted = true;
   requestProbe(client, endpoint);

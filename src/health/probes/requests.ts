@@ -42,7 +42,10 @@ export function requestSuccessor(
   }
 }
 
-/** What a measurement has to find out besides the distance: with `lag` or `maxLagMs` the lag of a replica, and with `score` the vitals of any server. */
+/**
+ * What a measurement has to find out besides the distance: with `lag` or `maxLagMs` the lag of a replica, and with `score`
+ * the vitals of any server.
+ */
 export interface MeasurementTerms {
   readonly maxLagMs: number | undefined;
   readonly lag?: boolean;
