@@ -38,6 +38,13 @@ function withReason(name: string, message = ""): string {
   return reason ? `${name}: ${reason.slice(0, MAX_REASON_LENGTH)}` : name;
 }
 
+/** Vitest gives no reason for a crashed worker, and reports the tests that it left unfinished as pending. */
+function failureOfFile({ name, message, assertionResults }: Report["testResults"][number]): string {
+  const unfinished = assertionResults.find((test) => test.status === "pending");
+  if (message || !unfinished) return withReason(name, message);
+  return `${name} > ${unfinished.fullName}: the worker process ended before this test finished`;
+}
+
 /**
  * Counts the results of a run. A file that failed without a failed test, for example on import, counts as one failure.
  * A run without other failures counts one if its exit code is not 0 (an unhandled error, a crash) or if no test passed.
@@ -54,7 +61,7 @@ export function summarise(report: Report | undefined, exitCode: number): Summary
       .filter((test) => test.status === "failed")
       .map((test) => withReason(`${file.name} > ${test.fullName}`, test.failureMessages?.[0]));
     const hasFailedAlone = names.length === 0 && file.status === "failed";
-    return hasFailedAlone ? [withReason(file.name, file.message)] : names;
+    return hasFailedAlone ? [failureOfFile(file)] : names;
   });
 
   let failed = failures.length;

@@ -31,6 +31,12 @@ describe("summarise()", () => {
       `a.test.ts: ${"x".repeat(300)}`,
     ]);
   });
+  test("names the first unfinished test of a file whose worker ended", () => {
+    const report = { testResults: [file("failed", "passed", "skipped", "pending", "pending")] };
+    expect(summarise(report, 1).failures).toEqual([
+      "a.test.ts > test 2: the worker process ended before this test finished",
+    ]);
+  });
   test("lists skipped tests", () => {
     const report = { testResults: [file("passed", "passed", "skipped", "todo", "pending")] };
     expect(summarise(report, 0).line).toBe("1 passed, 0 failed, 3 skipped");

@@ -157,7 +157,11 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
     expect((await first)?.value).toMatchObject({ id: 1 });
     await rows.next();
     await servers.kill("ClientWrite");
-    await expect(collect(rows)).rejects.toMatchObject({ code: "UNAVAILABLE", executed: "no" });
+    // More rows than the sockets can hold. A stream that went on would fill the memory in `collect()`.
+    await expect(skip(rows, 1_000_000)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      executed: "no",
+    });
   });
 
   test("runs where the read preference and the session of its call allow", async () => {

@@ -74,12 +74,13 @@ export class TransferServers {
     });
   }
 
-  /** Ends the session that waits for this. */
+  /**
+   * Ends the session that waits for this. One statement finds and ends it: a session stops waiting for its client
+   * whenever the socket's buffer has room or data again, so a second statement could miss it.
+   */
   async kill(event: Parameters<TransferServers["waitsFor"]>[0]): Promise<void> {
-    await this.waitsFor(event);
-    await this.cluster.primary.query(
-      `select pg_terminate_backend(pid) ${IN_TRANSACTION} and wait_event = '${event}'`,
-    );
+    const text = `select pg_terminate_backend(pid) ${IN_TRANSACTION} and wait_event = '${event}'`;
+    await until(async () => (await this.cluster.primary.query(text)).length > 0, { what: event });
   }
 }
 
