@@ -24,6 +24,9 @@ export type BenchmarkName =
 export interface BenchFilters {
   readonly runtimes?: readonly Runtime[] | undefined;
   readonly sections?: readonly string[] | undefined;
+  readonly workloads?: readonly string[] | undefined;
+  /** The commit whose holdfast is measured in place of the working tree's. */
+  readonly commit?: string | undefined;
 }
 
 /** The options of a run. */
@@ -55,6 +58,7 @@ export const PARTS: readonly BenchmarkName[] = [
 ];
 
 const SECTION_IDS = SECTIONS.map(({ id }) => id);
+const WORKLOAD_TITLES = [...new Set(SECTIONS.flatMap(({ workloads }) => workloads))];
 
 export const HELP: string = `Usage: npm run bench -- [options]
 
@@ -88,6 +92,8 @@ All but core start PostgreSQL servers in a temporary folder. Interleaved rounds;
   --runtime <r>   workloads and streams: node, deno or bun; may be given several times
   --section <s>   workloads: one of these; may be given several times
                   ${SECTION_IDS.join(", ")}
+  --workload <w>  workloads: a row of their tables, in lower case; may be given several times
+  --commit <c>    workloads: measure the holdfast of this commit by today's method
   --help          this text
 
 Exits 0 when every figure was measured, even if it misses its aim; 1 when one was not; 2 for an invalid option.
@@ -104,6 +110,8 @@ export function parse(argv: readonly string[]): BenchCommand {
         only: { type: "string", multiple: true },
         runtime: { type: "string", multiple: true },
         section: { type: "string", multiple: true },
+        workload: { type: "string", multiple: true },
+        commit: { type: "string" },
         help: { type: "boolean", short: "h", default: false },
       },
     });
@@ -114,6 +122,8 @@ export function parse(argv: readonly string[]): BenchCommand {
       parts: selectValues("--only", values.only?.map(resolveAlias), PARTS) ?? PARTS,
       runtimes: selectValues("--runtime", values.runtime, RUNTIMES),
       sections: selectValues("--section", values.section, SECTION_IDS),
+      workloads: selectValues("--workload", values.workload, WORKLOAD_TITLES),
+      commit: values.commit,
     };
     return { kind: "run", options };
   } catch (error) {

@@ -5,17 +5,35 @@
  * @module
  */
 
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { ROOT } from "../../scripts/step.ts";
 
-/** Compiles into the project's folder, so that each runtime resolves the drivers by its own export conditions. */
-export async function compileProgram(): Promise<Disposable & { readonly path: string }> {
+/** The contestants' programs. Disposal removes them. */
+export interface CompiledProgram extends Disposable {
+  /** The program for Node, Deno and Bun. */
+  readonly path: string;
+  /** The source of the Worker. */
+  readonly worker: URL;
+}
+
+/**
+ * Compiles into the project's folder, so that each runtime resolves the drivers by its own export conditions.
+ *
+ * @param commit takes holdfast from that commit, and only the benchmark from the working tree
+ */
+export async function compileProgram(commit?: string): Promise<CompiledProgram> {
   mkdirSync(join(ROOT, ".tmp"), { recursive: true });
   const outdir = mkdtempSync(join(ROOT, ".tmp", "workloads-"));
+  using onFailure = new DisposableStack();
+  onFailure.defer(() => rmSync(outdir, { recursive: true }));
+  if (commit !== undefined) exportSource(commit, outdir);
+  const source = join(commit === undefined ? ROOT : outdir, "bench", "workloads");
   await build({
-    entryPoints: [join(import.meta.dirname, "program.ts")],
+    entryPoints: [join(source, "program.ts")],
     outdir,
     bundle: true,
     splitting: true,
@@ -26,8 +44,20 @@ export async function compileProgram(): Promise<Disposable & { readonly path: st
     alias: { "drizzle-orm": "drizzle-orm-1" },
     logLevel: "silent",
   });
+  const files = onFailure.move();
   return {
     path: join(outdir, "program.js"),
-    [Symbol.dispose]: () => rmSync(outdir, { recursive: true }),
+    worker: pathToFileURL(join(source, "pages-worker.ts")),
+    [Symbol.dispose]: () => files.dispose(),
   };
+}
+
+function exportSource(commit: string, folder: string): void {
+  const archive = join(folder, "source.tar");
+  const paths = ["mod.ts", "src", "adapters"];
+  execFileSync("git", ["archive", "-o", archive, "--end-of-options", commit, ...paths], {
+    cwd: ROOT,
+  });
+  execFileSync("tar", ["-xf", archive], { cwd: folder });
+  cpSync(join(ROOT, "bench"), join(folder, "bench"), { recursive: true });
 }

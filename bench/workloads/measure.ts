@@ -12,7 +12,7 @@ import { poolerVersion } from "../../test/support/cluster/pooler.ts";
 import type { BenchFilters } from "../args.ts";
 import { type ContestantProcess, startContestant } from "../child/contestant-process.ts";
 import { interleaveEach, type Tally } from "../rounds.ts";
-import { compileProgram } from "./compile.ts";
+import { type CompiledProgram, compileProgram } from "./compile.ts";
 import { type DriverSettings, HOLDFAST, PIPELINED_WRITES } from "./drivers.ts";
 import { inEnvironment } from "./environment.ts";
 import { type Section, SECTIONS } from "./sections.ts";
@@ -24,7 +24,8 @@ import { WORKLOADS } from "./workloads.ts";
 /** The size of a run of this benchmark. */
 export interface WorkloadsEffort {
   readonly rounds: number;
-  readonly warmUpMs: number;
+  /** The share of each workload's warm-up that is run. */
+  readonly warmUpRatio: number;
   readonly turnMs: number;
   /** How long a new process runs a workload before its peak memory is read. */
   readonly memoryMs: number;
@@ -57,8 +58,8 @@ const PACKAGES: Readonly<Record<string, string>> = {
 
 /** Lengthens the turns under overload and in workerd, where a normal turn completes too few operations. */
 const SLOW_FACTOR = 2;
-/** Additional warm-up periods for a new process, which has to connect and to compile its driver. */
-const FRESH_WARM_UPS = 6;
+/** The warm-up of a workload in workerd, in requests. */
+const WORKER_WARM_UP = 100;
 /** Some rivals hang behind PgBouncer 1.18, and the usual timeout would add minutes to a run. */
 const POOLER_TURN_TIMEOUT_MS = 6_000;
 
@@ -67,12 +68,13 @@ export async function measureWorkloads(
   effort: WorkloadsEffort,
   selection: BenchFilters,
 ): Promise<WorkloadsReport> {
-  using program = await compileProgram();
+  using program = await compileProgram(selection.commit);
   const versions = Object.fromEntries(
     Object.entries(PACKAGES).map(([name, folder]) => [name, installedVersion(folder)]),
   );
+  if (selection.commit !== undefined) versions[HOLDFAST] = selection.commit;
   const sections: SectionResult[] = [];
-  for (const section of SECTIONS.filter((each) => isSelected(each, selection))) {
+  for (const section of selectedSections(selection)) {
     const { id, title, metrics, environment } = section;
     try {
       const results = await inEnvironment(environment, async (cluster, newTarget) => {
@@ -83,7 +85,7 @@ export async function measureWorkloads(
           section,
           effort,
           cluster,
-          async (name) => start(section, program.path, name, await newTarget()),
+          async (name) => start(section, program, name, await newTarget()),
         );
       });
       sections.push({ id, title, metrics, results });
@@ -94,8 +96,12 @@ export async function measureWorkloads(
   return { ...effort, versions, sections };
 }
 
-function isSelected({ id, runtime }: Section, { sections, runtimes }: BenchFilters): boolean {
-  return (sections?.includes(id) ?? true) && (runtimes?.some((each) => each === runtime) ?? true);
+function selectedSections({ sections, runtimes, workloads }: BenchFilters): readonly Section[] {
+  const allows = (filter: readonly string[] | undefined, name: string): boolean =>
+    filter?.includes(name) ?? true;
+  return SECTIONS.filter(({ id, runtime }) => allows(sections, id) && allows(runtimes, runtime))
+    .map((each) => ({ ...each, workloads: each.workloads.filter((one) => allows(workloads, one)) }))
+    .filter((each) => each.workloads.length > 0);
 }
 
 function installedVersion(folder: string): string {
@@ -105,7 +111,7 @@ function installedVersion(folder: string): string {
 
 async function start(
   { runtime, environment, builder, metrics }: Section,
-  program: string,
+  program: CompiledProgram,
   name: string,
   target: DriverSettings,
 ): Promise<WorkloadProcess> {
@@ -115,9 +121,9 @@ async function start(
     builder,
     measuresMemory: metrics.includes("peakMb"),
   };
-  return runtime === "workerd" ? await startInWorkerd(setup) : startContestant(
+  return runtime === "workerd" ? await startInWorkerd(program.worker, setup) : startContestant(
     runtime,
-    program,
+    program.path,
     setup,
     environment === "pgbouncer" ? POOLER_TURN_TIMEOUT_MS : undefined,
   );
@@ -134,10 +140,11 @@ async function measureSection(
   const results: WorkloadResult[] = [];
   try {
     for (const workload of section.workloads) {
-      const fresh = namesIn(section, workload).filter((name) => !running.has(name));
-      for (const name of fresh) running.set(name, await open(name));
+      for (const name of namesIn(section, workload)) {
+        if (!running.has(name)) running.set(name, await open(name));
+      }
       const contestants = namesIn(section, workload).flatMap((name) => running.get(name) ?? []);
-      const tally = await runRounds(section, effort, workload, contestants, fresh);
+      const tally = await runRounds(section, effort, workload, contestants);
       results.push(summarise(section, workload, tally));
       for (const [name, { ok }] of tally) {
         if (ok && !section.metrics.includes("peakMb")) continue;
@@ -163,10 +170,9 @@ function namesIn({ builder, rivals }: Section, workload: string): readonly strin
 
 async function runRounds(
   { metrics, runtime, environment }: Section,
-  { rounds, warmUpMs, turnMs, memoryMs }: WorkloadsEffort,
+  { rounds, warmUpRatio, turnMs, memoryMs }: WorkloadsEffort,
   workload: string,
   contestants: readonly WorkloadProcess[],
-  fresh: readonly string[],
 ): Promise<Tally<WorkloadSample>> {
   const factor = runtime === "workerd" || environment === "overload" ? SLOW_FACTOR : 1;
   const take = (each: WorkloadProcess, ms: number): Promise<WorkloadSample> =>
@@ -174,9 +180,10 @@ async function runRounds(
   if (metrics.every((metric) => metric === "peakMb")) {
     return await interleaveEach(contestants, 1, (each) => take(each, memoryMs));
   }
-  const warmUps = ({ name }: WorkloadProcess): number =>
-    (WORKLOADS[workload]?.warmUps ?? 1) + (fresh.includes(name) ? FRESH_WARM_UPS : 0);
+  const warmUp = warmUpRatio * (WORKLOADS[workload]?.warmUp ?? WORKER_WARM_UP);
   // Warm-up errors are ignored: the contestant fails again in the measured rounds, which report the error.
-  await interleaveEach(contestants, 1, (each) => take(each, warmUpMs * warmUps(each)));
+  await interleaveEach(contestants, 1, async (each) => {
+    for (let done = 0; done < warmUp;) done += (await take(each, turnMs)).answers;
+  });
   return await interleaveEach(contestants, rounds, (each) => take(each, turnMs));
 }

@@ -20,9 +20,10 @@ import { entryOf } from "./workloads.ts";
  * Must not be called concurrently: Miniflare does not expose workerd's pid, so it is found as the new child process.
  */
 export async function startInWorkerd(
+  entry: URL,
   { name, target }: WorkloadSetup,
 ): Promise<ContestantProcess<WorkloadTurn, WorkloadSample>> {
-  const text = await bundleWorker(new URL("pages-worker.ts", import.meta.url), true);
+  const text = await bundleWorker(entry, true);
   const others = new Set(tree(process.pid));
   const workerd = await startWorkerd({
     entry: { text },

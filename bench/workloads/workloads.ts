@@ -26,8 +26,8 @@ export interface Workload {
   readonly callers: number;
   /** Whether the workload has small writes outside a transaction. If so, `pipelineWrites` is measured too. */
   readonly hasSingleWrites?: boolean;
-  /** A multiple of the usual warm-up. */
-  readonly warmUps?: number;
+  /** How many operations each driver runs before the rounds. V8 optimises a function by its calls, not by the time. */
+  readonly warmUp: number;
   readonly run: (db: WorkloadDriver) => Promise<unknown>;
 }
 
@@ -83,15 +83,21 @@ const lookUpOnce: Operation = (db) => lookUp(db, numberedText(++lastVariant), tr
  * The workloads in running order. Those with many distinct SQL texts are last, because they fill the statement caches.
  */
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
-  "select by key": { callers: 32, run: byKey },
-  "page of 50 rows": { callers: 32, run: readPage },
-  "10,000 rows": { callers: 1, run: range("products", ALL_COLUMNS, PRODUCTS, isProduct) },
+  "select by key": { callers: 32, warmUp: 30_000, run: byKey },
+  "page of 50 rows": { callers: 32, warmUp: 3_000, run: readPage },
+  "10,000 rows": {
+    callers: 1,
+    warmUp: 20,
+    run: range("products", ALL_COLUMNS, PRODUCTS, isProduct),
+  },
   "numbers and times": {
     callers: 1,
+    warmUp: 40,
     run: range("products", "id, sold, weight, added", PRODUCTS, hasNumbers),
   },
   bytea: {
     callers: 4,
+    warmUp: 1_000,
     run: range<{ image: Uint8Array }>(
       "products",
       "image",
@@ -101,6 +107,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   "wide rows": {
     callers: 8,
+    warmUp: 1_500,
     run: range<{ score14: number; text14: string }>(
       "surveys",
       "*",
@@ -110,6 +117,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   "long texts": {
     callers: 4,
+    warmUp: 500,
     run: range<Article>(
       "articles",
       "body",
@@ -117,9 +125,10 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       ({ body }, id) => body.length === BODY_CHARS && body.startsWith(`${id} `),
     ),
   },
-  JSON: { callers: 8, run: comments(50) },
+  JSON: { callers: 8, warmUp: 1_000, run: comments(50) },
   arrays: {
     callers: 8,
+    warmUp: 1_000,
     run: range<Article>(
       "articles",
       "readers, words",
@@ -127,10 +136,11 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       (row, id) => row.readers[49] === id + 49 && row.words[9] === `word ${id + 9}`,
     ),
   },
-  insert: { callers: 32, hasSingleWrites: true, warmUps: 3, run: insert },
-  update: { callers: 200, hasSingleWrites: true, run: update },
+  insert: { callers: 32, warmUp: 30_000, hasSingleWrites: true, run: insert },
+  update: { callers: 200, warmUp: 20_000, hasSingleWrites: true, run: update },
   "insert of 500 rows": {
     callers: 4,
+    warmUp: 1_000,
     run: async (db) => {
       const values: (number | string)[] = [];
       for (let n = 0; n < TUPLES.length; n++) values.push(n, "import");
@@ -139,7 +149,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   transaction: {
     callers: 32,
-    warmUps: 3,
+    warmUp: 15_000,
     run: (db) =>
       db.transaction(async (tx) => {
         const id = firstKey();
@@ -149,12 +159,13 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   "transaction, 5 at once": {
     callers: 8,
+    warmUp: 5_000,
     run: (db) => db.transaction((tx) => Promise.all(Array.from({ length: 5 }, () => insert(tx)))),
   },
   "mixed request": {
     callers: 32,
+    warmUp: 5_000,
     hasSingleWrites: true,
-    warmUps: 2,
     run: async (db) => {
       await byKey(db);
       await Promise.all([shortPage(db), oneArticle(db), byKey(db)]);
@@ -163,11 +174,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   "texts that never repeat": {
     callers: 32,
+    warmUp: 15_000,
     run: lookUpOnce,
   },
   "transaction of new texts": {
     callers: 32,
-    warmUps: 3,
+    warmUp: 8_000,
     run: (db) =>
       db.transaction(async (tx) => {
         await lookUpOnce(tx);
@@ -177,7 +189,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   // The long warm-up lets every connection prepare every statement.
   "2,000 texts": {
     callers: 32,
-    warmUps: 8,
+    warmUp: 60_000,
     run: (db) => lookUp(db, numberedText(firstKey(1, 2_000))),
   },
 };

@@ -8,7 +8,7 @@ import { summarise } from "../../bench/workloads/summarise.ts";
 import { checkRows, hasName } from "../../bench/workloads/tables.ts";
 import type { WorkloadSample } from "../../bench/workloads/turn.ts";
 
-const EFFORT = { rounds: 1, warmUpMs: 0, turnMs: 0, memoryMs: 0 };
+const EFFORT = { rounds: 1, warmUpRatio: 0, turnMs: 0, memoryMs: 0 };
 const SECTION = {
   id: "node",
   title: "Node",
