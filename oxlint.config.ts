@@ -52,7 +52,7 @@ const config: OxlintConfig = {
         "test/**/{compat,fleet,http,memory,promises,requests,workerd}/**/*-worker.ts",
         "test/system/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
-        "bench/workloads/pages-worker.ts",
+        "bench/workloads/request-worker.ts",
         "bench/worker/programs/*-worker.ts",
         "examples/**/worker.ts",
         "examples/next/app/*.tsx",

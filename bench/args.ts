@@ -71,10 +71,11 @@ Compares holdfast with its alternatives:
   edge        requests to a Worker (workerd) whose database is 12 ms away: by a connection per request,
               a pool object, Neon's HTTP
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
-              of a fresh isolate to its first row and of a later request, bundle size. Also named cold
+              of a fresh isolate to its first row and of a later request, bundle size; the first row also with
+              TLS at 5, 20 and 80 ms, and beside Neon's driver. Also named cold
   startup     time from a cold start to the first row, beside postgres.js: with Node's compile cache, Bun's bytecode,
               and minified by Cloudflare's Vite plugin, which it installs from npm into a temporary folder
-  workloads   eighteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
+  workloads   fifteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle
   restart     failed requests while a single server is off for 12 s, with a new isolate (workerd) for each request:

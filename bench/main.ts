@@ -4,6 +4,7 @@
  * @module
  */
 
+import "./trust-certificate.ts";
 import { cpus, loadavg } from "node:os";
 import process from "node:process";
 import { whyNoCluster } from "../test/support/cluster/mod.ts";
@@ -19,6 +20,7 @@ import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { slowReport } from "./slow/report.ts";
 import { measureStartup, type StartupEffort } from "./startup/measure.ts";
 import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
+import { measureDistantStarts } from "./worker/distance.ts";
 import { measureWorker, type WorkerEffort } from "./worker/measure.ts";
 import { workerReport } from "./worker/report.ts";
 import { measureWorkloads, type WorkloadsEffort } from "./workloads/measure.ts";
@@ -41,7 +43,7 @@ const FULL: Efforts = {
   core: { rounds: 25, calls: 20_000 },
   slow: { rounds: 3, warmUpMs: 500, fastMs: 1_000, slowMs: 4_000 },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
-  worker: { rounds: 45, countedRounds: 3 },
+  worker: { rounds: 45, countedRounds: 3, distantRounds: 15 },
   startup: { rounds: 36 },
   workloads: { rounds: 15, warmUpRatio: 1, turnMs: 200, memoryMs: 400 },
   restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
@@ -52,7 +54,7 @@ const QUICK: Efforts = {
   core: { rounds: 5, calls: 5_000 },
   slow: { rounds: 1, warmUpMs: 500, fastMs: 500, slowMs: 1_000 },
   edge: { rounds: 1, requests: 5, warmUps: 2 },
-  worker: { rounds: 3, countedRounds: 1 },
+  worker: { rounds: 3, countedRounds: 1, distantRounds: 1 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpRatio: 0, turnMs: 30, memoryMs: 30 },
   restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
@@ -99,7 +101,15 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
     core: await when("core", async () => ({ ...core, ...await measureCore(core) })),
     slow: await when("slow", async () => slowReport(slow, await measureSlow(slow))),
     edge: await when("edge", async () => edgeReport(edge, await measureEdge(edge))),
-    worker: await when("worker", async () => workerReport(worker, await measureWorker(worker))),
+    worker: await when(
+      "worker",
+      async () =>
+        workerReport(
+          worker,
+          await measureWorker(worker),
+          await measureDistantStarts(worker.distantRounds),
+        ),
+    ),
     startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
     restart: await when("restart", () => measureRestart(efforts.restart)),

@@ -7,12 +7,11 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { startCluster } from "../../test/support/cluster/mod.ts";
-import { bundlePublished } from "../../test/system/workerd/bundle.ts";
-import { bundleWorker } from "../worker-bundle.ts";
 import { type Figure, figureBeside, figureOf, median } from "../figure.ts";
 import { interleaveEach, type Tally } from "../rounds.ts";
+import { bundleProgram } from "./bundle-program.ts";
 import { type Isolate, Isolates } from "./isolates.ts";
-import { type RequestKind, REQUESTS, TABLE } from "./requests.ts";
+import { CREATE_TABLE, type RequestKind, REQUESTS } from "./requests.ts";
 import { START_STAGES, type StartStage, stoppedAfter } from "./start-stages.ts";
 import { TripCounter, type Trips } from "./trip-counter.ts";
 
@@ -22,6 +21,8 @@ export interface WorkerEffort {
   readonly rounds: number;
   /** How many isolates have their round trips counted, for each kind of request and each driver. */
   readonly countedRounds: number;
+  /** The number of timed rounds at each distance. */
+  readonly distantRounds: number;
 }
 
 /** The times of one isolate. */
@@ -68,6 +69,7 @@ export const WORKER_LEGEND: Readonly<Record<string, string>> = {
   firstRowMs:
     "from asking for a new isolate to the response of its first read; workerd itself runs already",
   laterMs: "a read in the same isolate, from its fourth request on; everything on one machine",
+  distantStarts: "as firstRowMs, with TCP's handshake, TLS and SCRAM; Neon is a stand-in, by HTTPS",
   bytes: "the Worker's one module, minified",
   stagesMs:
     "a fresh isolate's first response: of an empty Worker, with the imports, with the bundle parsed, " +
@@ -109,19 +111,14 @@ const PAUSE_MS = 20;
 export async function measureWorker(effort: WorkerEffort): Promise<WorkerResult> {
   const bundles: Record<string, string> = {};
   for (const [name, file] of Object.entries(FILES)) {
-    const entry = new URL(`programs/${file}-worker.ts`, import.meta.url);
-    const text = file === "holdfast"
-      ? await bundlePublished(entry, { minify: true, keepNames: false })
-      : await bundleWorker(entry, true);
+    const text = await bundleProgram(file);
     bundles[name] = text;
     if (!STAGED.includes(name)) continue;
     for (const stage of START_STAGES) bundles[stageName(name, stage)] = stoppedAfter(stage, text);
   }
   await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
   const { primary } = cluster;
-  await primary.query(
-    `create table ${TABLE} as select id, 0 as total, now() as changed_at from generate_series(1, 3) id`,
-  );
+  await primary.query(CREATE_TABLE);
   await using counter = await TripCounter.start(primary.port);
   await using isolates = new Isolates(bundles);
   const trips = new Map<RequestKind, Tally<TripSample>>();

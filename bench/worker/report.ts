@@ -6,6 +6,7 @@
 
 import { type Figure, isMeasured } from "../figure.ts";
 import { legendLines, table, verdict } from "../text.ts";
+import { type DistantStart, ROUND_TRIPS_MS } from "./distance.ts";
 import {
   REQUEST_KINDS,
   type TripFigures,
@@ -17,14 +18,15 @@ import type { RequestKind } from "./requests.ts";
 
 /** This benchmark's section of the JSON output. */
 export interface WorkerReport extends WorkerEffort, WorkerResult {
+  readonly distantStarts: readonly DistantStart[];
   readonly means: Readonly<Record<string, string>>;
 }
 
 /** The targets for holdfast's round trips in an isolate's first request and in a later request. */
 const TRIP_AIMS: Readonly<Record<RequestKind, readonly [first: number, later: number]>> = {
-  "a read": [4, 3],
+  "a read": [3, 3],
   "a write": [4, 4],
-  "three reads at once": [4, 3],
+  "three reads at once": [3, 3],
   "a transaction of two statements": [6, 5],
   "a batch of three writes": [5, 4],
 };
@@ -42,17 +44,26 @@ const STAGE_TITLES = [
 ];
 
 /** Combines the results with the settings of the run. */
-export function workerReport(effort: WorkerEffort, result: WorkerResult): WorkerReport {
-  return { means: WORKER_LEGEND, ...effort, ...result };
+export function workerReport(
+  effort: WorkerEffort,
+  result: WorkerResult,
+  distantStarts: readonly DistantStart[],
+): WorkerReport {
+  return { means: WORKER_LEGEND, ...effort, ...result, distantStarts };
 }
 
 /** The figures that must have been measured for the run to count as complete. */
-export function workerFigures({ programs, starts }: WorkerReport): readonly Figure[] {
+export function workerFigures(
+  { programs, starts, distantStarts }: WorkerReport,
+): readonly Figure[] {
   return programs.flatMap(({ firstRowMs, laterMs, roundTrips }) => [
     firstRowMs,
     laterMs,
     ...roundTrips.flatMap(({ first, later }) => [first, later]),
-  ]).concat(starts.flatMap(({ stagesMs }) => stagesMs));
+  ]).concat(
+    starts.flatMap(({ stagesMs }) => stagesMs),
+    distantStarts.flatMap(({ firstRowMs }) => firstRowMs),
+  );
 }
 
 /** Formats the report as lines of text. */
@@ -85,6 +96,13 @@ export function workerLines(report: WorkerReport): readonly string[] {
         title,
         at,
       ) => [title, ...starts.map(({ stagesMs }) => stageCell(stagesMs, at))]),
+    ]),
+    "",
+    ...table([
+      ["New isolate to first row, ms", ...ROUND_TRIPS_MS.map((ms) => `at ${ms} ms`)],
+      ...report.distantStarts.map((
+        { name, firstRowMs },
+      ) => [name, ...firstRowMs.map((one) => ranged(one, 0))]),
     ]),
     "",
     ...(programs[0]?.roundTrips ?? []).map(tripsVerdict),

@@ -7,6 +7,9 @@
 /** The table's name, which also distinguishes a request's statements from a driver's internal queries. */
 export const TABLE = "counters";
 
+export const CREATE_TABLE: string =
+  `create table ${TABLE} as select id, 0 as total, now() as changed_at from generate_series(1, 3) id`;
+
 const SELECT = `select total, changed_at from ${TABLE} where id = $1`;
 const UPDATE = `update ${TABLE} set total = total + 1 where id = $1`;
 const THREE = [1, 2, 3];
@@ -22,6 +25,12 @@ export interface Database {
   batch(text: string, params: number[][]): Promise<unknown>;
   /** Closes the connection at the end of a request, if the driver requires that. */
   end?(): Promise<unknown>;
+}
+
+/** A driver that is only measured with a read. */
+export function singleStatements(query: Query): Database {
+  const refuse = (): Promise<never> => Promise.reject(new Error("This Worker has no transactions"));
+  return { query, transaction: refuse, batch: refuse };
 }
 
 async function read(query: Query, id: number): Promise<void> {

@@ -47,7 +47,7 @@ export async function compileProgram(commit?: string): Promise<CompiledProgram> 
   const files = onFailure.move();
   return {
     path: join(outdir, "program.js"),
-    worker: pathToFileURL(join(source, "pages-worker.ts")),
+    worker: pathToFileURL(join(source, "request-worker.ts")),
     [Symbol.dispose]: () => files.dispose(),
   };
 }

@@ -19,7 +19,7 @@ import { type Section, SECTIONS } from "./sections.ts";
 import { summarise, type WorkloadResult } from "./summarise.ts";
 import type { WorkloadSample, WorkloadSetup, WorkloadTurn } from "./turn.ts";
 import { startInWorkerd } from "./workerd.ts";
-import { WORKLOADS } from "./workloads.ts";
+import { entryOf, REQUESTS, WORKLOADS } from "./workloads.ts";
 
 /** The size of a run of this benchmark. */
 export interface WorkloadsEffort {
@@ -58,8 +58,6 @@ const PACKAGES: Readonly<Record<string, string>> = {
 
 /** Lengthens the turns under overload and in workerd, where a normal turn completes too few operations. */
 const SLOW_FACTOR = 2;
-/** The warm-up of a workload in workerd, in requests. */
-const WORKER_WARM_UP = 100;
 /** Some rivals hang behind PgBouncer 1.18, and the usual timeout would add minutes to a run. */
 const POOLER_TURN_TIMEOUT_MS = 6_000;
 
@@ -180,7 +178,8 @@ async function runRounds(
   if (metrics.every((metric) => metric === "peakMb")) {
     return await interleaveEach(contestants, 1, (each) => take(each, memoryMs));
   }
-  const warmUp = warmUpRatio * (WORKLOADS[workload]?.warmUp ?? WORKER_WARM_UP);
+  const warmUp = warmUpRatio *
+    entryOf(runtime === "workerd" ? REQUESTS : WORKLOADS, workload).warmUp;
   // Warm-up errors are ignored: the contestant fails again in the measured rounds, which report the error.
   await interleaveEach(contestants, 1, async (each) => {
     for (let done = 0; done < warmUp;) done += (await take(each, turnMs)).answers;

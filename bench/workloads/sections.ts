@@ -6,7 +6,7 @@
 
 import type { Runtime } from "../runtimes.ts";
 import type { Builder } from "./builders.ts";
-import { WORKLOADS } from "./workloads.ts";
+import { REQUESTS, WORKLOADS } from "./workloads.ts";
 
 /** The conditions of network, server and machine under which a section runs. */
 export type Environment = "local" | "distance" | "pgbouncer" | "fsync" | "overload";
@@ -26,12 +26,6 @@ export interface Section {
   readonly workloads: readonly string[];
   readonly metrics: readonly Metric[];
 }
-
-/** The workloads of a Worker: how many pages one request reads. */
-export const WORKER_PAGES: Readonly<Record<string, number>> = {
-  "request with 20 pages of 50 rows": 20,
-  "request with a page of 50 rows": 1,
-};
 
 const RIVALS = ["postgres.js", "pg", "pg, pipeline", "Drizzle's driver"];
 const READS = ["select by key", "page of 50 rows"];
@@ -74,7 +68,7 @@ export const SECTIONS: readonly Section[] = [
     title: "workerd",
     runtime: "workerd",
     rivals: ["postgres.js", "pg", "Drizzle's driver"],
-    workloads: Object.keys(WORKER_PAGES),
+    workloads: Object.keys(REQUESTS),
     metrics: ["cpuMicros", "peakMb"],
   },
   through("kysely", "Kysely", TYPICAL),

@@ -6,7 +6,7 @@
 
 /** The number of rows in `products` and in `stock`. Keys start at 1. */
 export const PRODUCTS = 10_000;
-/** The number of rows in `articles` and in `surveys`. Keys start at 1. */
+/** The number of rows in `articles`. Keys start at 1. */
 export const ARTICLES = 1_000;
 
 /** A row of `products` without its image: ten columns of nine types. */
@@ -44,11 +44,6 @@ const EPOCH_MS = Date.parse(EPOCH);
 /** The SQL that creates and fills the tables. Long texts are stored uncompressed, to minimise the server's time. */
 export function tablesSql(isLogged: boolean): string {
   const create = isLogged ? "create table" : "create unlogged table";
-  const answers = Array.from(
-    { length: 15 },
-    (_, n) =>
-      `id + ${n} as score${n}, 'answer ' || id as text${n}, id > ${n} as seen${n}, nullif(id % 3, 0) / 4::float8 as share${n}`,
-  );
   return `
     ${create} products (id int primary key, name text, sold int, price numeric, added timestamptz,
       listed bool, details jsonb, code uuid, weight float8, tags text[], image bytea);
@@ -66,8 +61,6 @@ export function tablesSql(isLogged: boolean): string {
       array(select id + n from generate_series(0, 49) n),
       array(select 'word ' || id + n from generate_series(0, 9) n)
       from generate_series(1, ${ARTICLES}) id;
-    ${create} surveys as select id, ${answers.join(", ")} from generate_series(1, ${ARTICLES}) id;
-    alter table surveys add primary key (id);
     ${create} stock (id int primary key, units int) with (fillfactor = 70);
     insert into stock select id, 0 from products;
     ${create} visits (product int, source text, seen timestamptz default now())`;

@@ -11,10 +11,8 @@ import type { ContestantProcess } from "../child/contestant-process.ts";
 import { measureTurn } from "../work.ts";
 import { bundleWorker } from "../worker-bundle.ts";
 import { HOLDFAST } from "./drivers.ts";
-import { WORKER_PAGES } from "./sections.ts";
 import { closedLoop, type WorkloadSample, type WorkloadSetup, type WorkloadTurn } from "./turn.ts";
 import { cpuMicrosOf, peakMbOf } from "./usage.ts";
-import { entryOf } from "./workloads.ts";
 
 /**
  * Must not be called concurrently: Miniflare does not expose workerd's pid, so it is found as the new child process.
@@ -38,7 +36,7 @@ export async function startInWorkerd(
     name,
     take: async ({ workload, turnMs }) => {
       if (pid === undefined) throw new Error("workerd's process was not found");
-      const url = new URL(`?pages=${entryOf(WORKER_PAGES, workload)}`, address);
+      const url = new URL(`?workload=${encodeURIComponent(workload)}`, address);
       const before = cpuMicrosOf(pid);
       const work = await measureTurn(() => closedLoop(() => request(url), 1, turnMs));
       return { ...work, cpuMicros: cpuMicrosOf(pid) - before, peakMb: peakMbOf(pid) };

@@ -71,11 +71,18 @@ const TUPLES = Array.from({ length: 500 }, (_, n) => `($${2 * n + 1}, $${2 * n +
 const BULK_INSERT = `insert into visits values ${TUPLES.join(", ")}`;
 
 const byKey: Operation = (db) => lookUp(db, "select id, name from products where id = $1");
-export const readPage: Operation = range("products", ALL_COLUMNS, 50, isProduct);
+const readPage: Operation = range("products", ALL_COLUMNS, 50, isProduct);
 const shortPage = range("products", ALL_COLUMNS, 10, isProduct);
 const comments = (count: number): Operation =>
   range<Article>("articles", "comments", count, (row, id) => row.comments[9]?.author === id + 9);
 const oneArticle = comments(1);
+const longTexts = (count: number): Operation =>
+  range<Article>(
+    "articles",
+    "body",
+    count,
+    ({ body }, id) => body.length === BODY_CHARS && body.startsWith(`${id} `),
+  );
 let lastVariant = 2_000;
 const lookUpOnce: Operation = (db) => lookUp(db, numberedText(++lastVariant), true);
 
@@ -85,11 +92,6 @@ const lookUpOnce: Operation = (db) => lookUp(db, numberedText(++lastVariant), tr
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   "select by key": { callers: 32, warmUp: 30_000, run: byKey },
   "page of 50 rows": { callers: 32, warmUp: 3_000, run: readPage },
-  "10,000 rows": {
-    callers: 1,
-    warmUp: 20,
-    run: range("products", ALL_COLUMNS, PRODUCTS, isProduct),
-  },
   "numbers and times": {
     callers: 1,
     warmUp: 40,
@@ -105,26 +107,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       ({ image }, id) => image.length === IMAGE_BYTES && image.at(-1) === id % 256,
     ),
   },
-  "wide rows": {
-    callers: 8,
-    warmUp: 1_500,
-    run: range<{ score14: number; text14: string }>(
-      "surveys",
-      "*",
-      50,
-      (row, id) => row.score14 === id + 14 && row.text14 === `answer ${id}`,
-    ),
-  },
-  "long texts": {
-    callers: 4,
-    warmUp: 500,
-    run: range<Article>(
-      "articles",
-      "body",
-      20,
-      ({ body }, id) => body.length === BODY_CHARS && body.startsWith(`${id} `),
-    ),
-  },
+  "long texts": { callers: 4, warmUp: 500, run: longTexts(20) },
   JSON: { callers: 8, warmUp: 1_000, run: comments(50) },
   arrays: {
     callers: 8,
@@ -157,11 +140,6 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
         await update(tx, id);
       }),
   },
-  "transaction, 5 at once": {
-    callers: 8,
-    warmUp: 5_000,
-    run: (db) => db.transaction((tx) => Promise.all(Array.from({ length: 5 }, () => insert(tx)))),
-  },
   "mixed request": {
     callers: 32,
     warmUp: 5_000,
@@ -191,6 +169,32 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     callers: 32,
     warmUp: 60_000,
     run: (db) => lookUp(db, numberedText(firstKey(1, 2_000))),
+  },
+};
+
+function repeated(times: number, operation: Operation): Operation {
+  return async (db) => {
+    for (let n = 0; n < times; n++) await operation(db);
+  };
+}
+
+/** The workloads of a Worker. One operation is a request. */
+export const REQUESTS: Readonly<Record<string, Workload>> = {
+  "a page of 50 rows": { callers: 1, warmUp: 200, run: readPage },
+  "20 pages of 50 rows": { callers: 1, warmUp: 50, run: repeated(20, readPage) },
+  "10 selects with pauses": {
+    callers: 1,
+    warmUp: 50,
+    run: repeated(10, (db) => byKey(db).then(() => new Promise((wake) => setTimeout(wake, 2)))),
+  },
+  "10 MB in 500 rows": { callers: 1, warmUp: 5, run: longTexts(500) },
+  "100,000 rows": {
+    callers: 1,
+    warmUp: 3,
+    run: async (db) => {
+      const text = "select id, name, sold, added from products, generate_series(1, $1::int)";
+      checkCount((await db.read(text, [10])).length, 10 * PRODUCTS);
+    },
   },
 };
 

@@ -88,7 +88,9 @@ function worker(own: Samples<TimeSample>): BenchResult {
     new Map(REQUEST_KINDS.map((kind) => [kind, tally])),
     () => 205_900,
   );
-  return benchResult(MACHINE, { worker: workerReport({ rounds: 1, countedRounds: 1 }, result) });
+  return benchResult(MACHINE, {
+    worker: workerReport({ rounds: 1, countedRounds: 1, distantRounds: 1 }, result, []),
+  });
 }
 
 test("worker: the report has Markdown tables and marks each target as met or missed", () => {

@@ -75,5 +75,5 @@ test("checkRows() refuses a missing row and the row of another key", () => {
 test("every driver completes every workload on Node", async () => {
   const text = textOf(await measureWorkloads(EFFORT, { sections: ["node"] }));
   expect(text).not.toContain("failed");
-  expect(text).toContain("| Node | 18 |");
+  expect(text).toContain("| Node | 15 |");
 }, 120_000);

@@ -6,7 +6,12 @@
 
 import { join } from "node:path";
 import { CERTIFICATE, KEY } from "../../adapters/connectors/postgres/tls-server.ts";
-import { type Cluster, startCluster, until } from "../../support/cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterOptions,
+  startCluster,
+  until,
+} from "../../support/cluster/mod.ts";
 import { writeOwned } from "../../support/cluster/data.ts";
 
 /** Whom the servers say they are: PEM texts. */
@@ -19,8 +24,9 @@ export interface Identity {
 export async function startEncrypted(
   replicas: number,
   { certificate, key }: Identity = { certificate: CERTIFICATE, key: KEY },
+  options: ClusterOptions = {},
 ): Promise<Cluster> {
-  const cluster = await startCluster({ replicas });
+  const cluster = await startCluster({ ...options, replicas });
   for (const node of cluster.nodes) {
     writeOwned(join(node.data, "server.crt"), certificate);
     writeOwned(join(node.data, "server.key"), key);

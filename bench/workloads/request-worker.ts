@@ -1,8 +1,8 @@
-/** A Worker that reads `?pages=` pages of 50 rows, one after the other, on one connection for each request. */
+/** A Worker that runs the `?workload=` on one connection for each request. */
 
 import { DRIVERS, HOLDFAST, type WorkloadDriver } from "./drivers.ts";
 import type { WorkloadSetup } from "./turn.ts";
-import { entryOf, readPage } from "./workloads.ts";
+import { entryOf, REQUESTS } from "./workloads.ts";
 
 /** holdfast's client, which is reused across requests. The other drivers' clients cannot be reused in a Worker. */
 let kept: WorkloadDriver | undefined;
@@ -14,8 +14,7 @@ export default {
     ctx: ExecutionContext,
   ): Promise<Response> {
     const db = kept ?? await entryOf(DRIVERS, name)(target);
-    const pages = Number(new URL(request.url).searchParams.get("pages"));
-    for (let n = 0; n < pages; n++) await readPage(db);
+    await entryOf(REQUESTS, new URL(request.url).searchParams.get("workload") ?? "").run(db);
     if (name === HOLDFAST) kept = db;
     else ctx.waitUntil(db.end());
     return new Response("read");
