@@ -95,7 +95,7 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
   if (mayPrepare && mayComeFromCache(operation)) how.mayBeOld = true;
   if (options !== undefined) Object.assign(how, options);
   if (protocol !== undefined) how.protocol = protocol;
-  else if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;
+  if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;
   if (protocol !== undefined || transfer) how.mayStay = false;
   if (transfer) {
     how.transfer = transfer;

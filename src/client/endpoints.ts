@@ -86,6 +86,7 @@ export function createClientState(
       timer: undefined,
       wakeAt: Infinity,
       reviewAt: now + MIN_INTERVAL_MS,
+      awaitingConnection: [],
       notBefore: -Infinity,
     },
     closed: false,

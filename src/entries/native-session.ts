@@ -27,7 +27,7 @@ import { RAW, sendText } from "../pool/send.ts";
 
 export type { HealthEndpoint, Lease, NativeStatement, RequestScope, Reservation };
 export { keepsSession, type ReservedCall } from "../transactions/reserved-statement.ts";
-export { AbortListeners } from "../async/abort-listeners.ts";
+export { AbortListeners, keepListener } from "../async/abort-listeners.ts";
 export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";
 export { suspensionOf } from "../client/suspension.ts";

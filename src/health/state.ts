@@ -118,6 +118,8 @@ export interface Monitor {
   wakeAt: number;
   /** From when the end of a call looks for checks that are due. */
   reviewAt: number;
+  /** The endpoints whose first check waited for a connection when the checks were planned. */
+  awaitingConnection: readonly HealthEndpoint[];
   /** Until when the first checks wait for the shared state; `-Infinity`: no checks run at intervals yet. */
   notBefore: number;
 }

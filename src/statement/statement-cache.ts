@@ -9,7 +9,9 @@ import type { Classification, Dialect } from "../model/statement.ts";
 import { MAX_CACHED_WEIGHT, TextCache } from "../model/text-cache.ts";
 import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
-import type { Token } from "./span.ts";
+import { beginsQuery, isWriteVerb } from "./keywords.ts";
+import { shapeOf } from "./shape.ts";
+import { type Token, wordAt } from "./span.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
 import { lossOf, refusalOf, type SessionLoss } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
@@ -39,6 +41,8 @@ export interface Plan extends SessionAnalysis {
   readonly control?: TransactionControl | undefined;
   /** The text is one of very many and has not come before, so nothing of it is cached. */
   readonly isOneOff?: boolean;
+  /** The plan of the text's shape (`shape.ts`), if this one was copied from it. */
+  readonly ofShape?: Plan | undefined;
   /** The usual duration, on any endpoint. It is updated in place with every call. */
   readonly pace: Pace;
   /** The usual duration of several statements that are sent together, of which this is the first. */
@@ -71,6 +75,8 @@ export interface OwnFunctions {
 export interface Plans extends OwnFunctions {
   readonly postgres: TextCache<CachedPlan>;
   readonly mysql: TextCache<CachedPlan>;
+  /** By shape, for texts that have not come before. `null`: what such a text does may depend on its values. */
+  readonly shapes: TextCache<CachedPlan | null>;
   readonly doorkeeper: Doorkeeper;
   /** The newest plan, even if the cache has not taken it: one call may ask for it several times. */
   readonly last: { [D in Dialect]?: CachedPlan | undefined };
@@ -85,6 +91,7 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
     readingFunctions,
     postgres: new TextCache(),
     mysql: new TextCache(),
+    shapes: new TextCache(),
     doorkeeper: new Doorkeeper(),
     last: {},
     costs: new Map(),
@@ -105,10 +112,39 @@ function uncachedPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan 
   const last = plans.last[dialect];
   const plan = last?.text === text
     ? { ...last, isOneOff }
-    : newPlan(plans, text, dialect, isOneOff);
+    : (isOneOff && dialect === "postgres" ? planByShape(plans, text) : undefined) ??
+      newPlan(plans, text, dialect, isOneOff);
   if (!isOneOff) plans[dialect].set(text, plan);
   plans.last[dialect] = text.length > MAX_CACHED_WEIGHT ? undefined : plan;
   return plan;
+}
+
+/** The plan of a text that differs only in its values from earlier ones. `undefined`: the text has to be read. */
+function planByShape(plans: Plans, text: string): CachedPlan | undefined {
+  const shape = shapeOf(text);
+  if (shape === undefined || shape === text) return undefined;
+  let ofShape = plans.shapes.get(shape);
+  if (ofShape === undefined && plans.doorkeeper.admits(shape)) {
+    ofShape = readShape(plans, shape);
+    plans.shapes.set(shape, ofShape);
+  }
+  if (!ofShape) return undefined;
+  const { expected, style } = ofShape.placeholders;
+  return { ...ofShape, text, placeholders: { text, expected, style }, ofShape, pace: freshPace() };
+}
+
+/**
+ * Values matter to other kinds of statement, such as `explain (analyze 1)` or SET, and to functions that are not known to
+ * only read, such as `set_config`. A `?` is replaced at its place in the text.
+ */
+function readShape(plans: Plans, shape: string): CachedPlan | null {
+  const plan = newPlan(plans, shape, "postgres", true);
+  const { spans: [span], calls } = readText(shape, "postgres", plans),
+    { intent, statements, leavesState } = plan.classification;
+  const verb = span ? wordAt(span, span.from) : "";
+  const isPlain = statements === 1 && (beginsQuery(verb) || isWriteVerb(verb)) &&
+    (intent === "read" || intent === "write") && !leavesState && !plan.effects;
+  return isPlain && calls[0]?.length === 0 && plan.placeholders.text === shape ? plan : null;
 }
 
 function newPlan(
@@ -140,6 +176,7 @@ function newPlan(
     control: mayControl ? readTransactionControl(scanned, dialect) : undefined,
     placeholders: analyse(text, dialect, scanned),
     isOneOff,
+    ofShape: undefined,
     pace: freshPace(),
     cost: sharedCost(plans, queryIdOf(scanned.tokens)),
     usesLeft: USES_WITH_SHARED_COST,
@@ -190,6 +227,7 @@ export function learnWrite(plans: Plans, plan: Plan, dialect: Dialect): void {
   plans[dialect].set(plan.text, {
     ...plan,
     isOneOff: false,
+    ofShape: undefined,
     usesLeft: 1,
     classification: { ...plan.classification, intent: "write" },
   });

@@ -15,6 +15,7 @@ import { beginCall, endCall } from "../call/in-flight.ts";
 import { wroteAfterAll } from "./reserve-loss.ts";
 import { OpenTransaction, type TransactionCall } from "./transaction.ts";
 import { TransactionConnection } from "./transaction-connection.ts";
+import { waitUntilDeadline } from "../async/deadline-wait.ts";
 import { wait } from "../async/wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
@@ -28,13 +29,14 @@ export async function runTransaction<T>(
 ): Promise<T> {
   const { client } = scope;
   const { clock, random } = client.runtime;
-  const deadlineAt = clock.now() + call.timeoutMs;
+  const startedAt = clock.now();
+  const deadlineAt = startedAt + call.timeoutMs;
   let delayMs = 0;
   const breaks: Break[] = [];
   if (call.attempts > 1) call = { ...call, breaks };
   /** The error of the first run that may have been committed. */
   let doubt: HoldfastError | undefined;
-  deposit(client.budget, clock.now());
+  deposit(client.budget, startedAt);
   const presence = beginCall(scope, deadlineAt);
   try {
     for (let run = 1;; run++) {
@@ -114,13 +116,16 @@ export async function runOnce<T>(
   deadlineAt: number,
   work: (open: OpenTransaction) => Promise<T>,
 ): Promise<T> {
-  const { client } = scope;
   const connection = new TransactionConnection(scope, call, deadlineAt);
   await connection.open();
   const open = new OpenTransaction(connection);
   const working = open.complete(work);
-  const remainingMs = Math.max(0, deadlineAt - client.runtime.clock.now());
-  const how = await wait(scope, call.signal, remainingMs, working);
+  const how = await waitUntilDeadline(
+    scope,
+    call.signal,
+    deadlineAt,
+    working,
+  );
   // The caller's function cannot be stopped, but its connection can be closed.
   if (how !== "done") throw open.giveUp(how);
   let value: T;

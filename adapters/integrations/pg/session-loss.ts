@@ -6,6 +6,7 @@
  */
 
 import { setImmediate } from "node:timers";
+import { keepListener } from "../../../src/entries/native-session.ts";
 import { isHoldfastError } from "../../../src/errors.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { commandResult, type RawStatementResult } from "./messages.ts";
@@ -96,6 +97,8 @@ export class ClientCancel {
   constructor(poolSignal: AbortSignal | undefined) {
     const { signal } = this.#controller;
     this.signal = poolSignal === undefined ? signal : AbortSignal.any([signal, poolSignal]);
+    // With a listener, a combined signal would live as long as the pool's.
+    if (poolSignal === undefined) keepListener(signal);
   }
 
   /** Whether a caller's signal caused the abort. False after `destroy()`. */

@@ -8,9 +8,18 @@
  * @module
  */
 
+/** The runtime's `Date.now`, unless that was wrapped before this module was loaded. */
+const OWN_NOW: unknown = /* @__PURE__ */ ownNow();
+
+function ownNow(): unknown {
+  return Date.now.name === "now" ? Date.now : undefined;
+}
+
 /** Whether both the clock and `crypto` are wrapped. A test that only replaces the clock wants its time to be used. */
 export function mayPrerender(): boolean {
-  return Date.now.name !== "now" && Object.hasOwn(crypto, "getRandomValues") &&
+  // Reading a function's name is slow, and this runs for every statement.
+  return Date.now !== OWN_NOW && Date.now.name !== "now" &&
+    Object.hasOwn(crypto, "getRandomValues") &&
     "randomUUID" in cryptoPrototype();
 }
 

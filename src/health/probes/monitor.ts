@@ -136,9 +136,8 @@ export function planProbes(client: HealthClient): number {
   for (const endpoint of all) forgetOutdatedLag(client, endpoint, now);
   const next = Math.min(...all.map((one) => dueAt(client, one, now)));
   // Calls, and the age of what other processes found, change the schedule without an event.
-  monitor.reviewAt = all.some((one) => firstCheckAt(client, one) > now)
-    ? now
-    : Math.min(next, now + MIN_INTERVAL_MS);
+  monitor.reviewAt = Math.min(next, now + MIN_INTERVAL_MS);
+  monitor.awaitingConnection = all.filter((one) => firstCheckAt(client, one) > now);
   const reviewMs = hasStarted(monitor) ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
   const wakeAt = Math.max(now, Math.min(next, now + reviewMs));
   if (background && !client.closed && wakeAt < monitor.wakeAt) {
@@ -156,9 +155,18 @@ export function planProbes(client: HealthClient): number {
 export function probeAfterCall(scope: HealthScope, now: number): void {
   const { client } = scope;
   // A timer that is due plans again when it fires.
-  if (now < client.monitor.reviewAt || now >= client.monitor.wakeAt) return;
+  if (now >= client.monitor.wakeAt) return;
+  if (now < client.monitor.reviewAt && !isFirstCheckFree(client, now)) return;
   if (planProbes(client) > client.runtime.clock.now() || client.runtime.background) return;
   scope.detach(probeUntilSure);
+}
+
+/** Whether a first check has ceased to wait for a connection that is in use. */
+function isFirstCheckFree(client: HealthClient, now: number): boolean {
+  for (const endpoint of client.monitor.awaitingConnection) {
+    if (firstCheckAt(client, endpoint) <= now) return true;
+  }
+  return false;
 }
 
 /** No later call may come to decide about a suspect endpoint. */

@@ -15,7 +15,7 @@ import { TextCache } from "../../../../src/model/text-cache.ts";
 const RUNS_NOTHING =
   /^(?:begin|start|commit|rollback|set|reset|show|drop|comment|grant|revoke|alter(?![^]*\b(?:validate|using)\b)|create(?![\w\s]*\btable\b[^]*\bas[\s(]+(?:select|with|values|table|execute)))\b/i;
 /** Functions that run a string as SQL, and what `LITERALS` leaves of a nested comment. */
-const HAS_CODE = /_to_xml|ts_stat\b|ts_rewrite|connectby|crosstab|xpath_table|\/\*/i;
+export const HAS_CODE: RegExp = /_to_xml|ts_stat\b|ts_rewrite|connectby|crosstab|xpath_table|\/\*/i;
 const LITERALS =
   /((?:"[^"]*")+)|(')[^']*'|(?<![\w$\x80-\uffff])((\$)(?!\d)[\w\x80-\uffff]*\$)[^]*?\3|(?<![\w$.\x80-\uffff])\d+(?![\w.])|--[^\n\r]*|\/\*(?:(?!\/\*)[^])*?\*\//g;
 /** A word, a quoted name or an operator. In code a quote may be unpaired, so the search also goes on inside quotes. */

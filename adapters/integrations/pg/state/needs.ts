@@ -9,7 +9,7 @@ import { effectOf, RUNS_TEXT, stateOf } from "../../../../src/statement/function
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { commandsOf } from "../settings/carried-settings.ts";
 import type { HiddenEffects } from "./catalog.ts";
-import { namesOf } from "./names.ts";
+import { HAS_CODE, namesOf } from "./names.ts";
 import {
   changesOfCode,
   effectsByKeywords,
@@ -32,6 +32,8 @@ export interface SessionNeeds {
   readonly names: readonly string[];
   /** Whether it calls a function or a procedure of the application, or is a DO block. */
   readonly runsCode: boolean;
+  /** Whether a built-in function may run one of its strings as SQL, so that its needs are not those of its shape. */
+  readonly runsStrings: boolean;
   readonly isControl: boolean;
   readonly commands: ReturnType<typeof commandsOf>;
   readonly readsSequence: boolean;
@@ -57,6 +59,11 @@ const NEEDS = new WeakMap<Plan, SessionNeeds>();
 
 /** Analyses a statement's text. In case of doubt, it is assumed to need a reserved connection and to leave session state. */
 export function needsOf(plan: Plan): SessionNeeds {
+  const ofShape = plan.ofShape && cachedNeeds(plan.ofShape);
+  return ofShape?.runsStrings === false ? ofShape : cachedNeeds(plan);
+}
+
+function cachedNeeds(plan: Plan): SessionNeeds {
   let needs = NEEDS.get(plan);
   if (needs === undefined) {
     needs = analyse(plan);
@@ -106,6 +113,7 @@ function analyse(plan: Plan): SessionNeeds {
     effects,
     names: namesOf(plan, inline?.name),
     runsCode: callsUnknown || isUnparsed || queryType === "procedure",
+    runsStrings: HAS_CODE.test(text),
     isControl: intent === "transaction",
     commands: commandsOf(plan),
     readsSequence: SEQUENCE.test(text),

@@ -145,7 +145,8 @@ export class Run implements Request {
 
   ready(error: ServerFields | Failure | undefined): void {
     const sender = this.#sender;
-    const fields = error instanceof Failure ? undefined : error;
+    // `Failure` has an `instanceof` of its own, which is slow.
+    const fields = error === undefined || error instanceof Failure ? undefined : error;
     sender.settings.answered(error !== undefined, sender.pipeline.inTransaction);
     let doubt: TypeStaleness = "none";
     for (let at = this.#from; at < this.end; at++) {
