@@ -29,6 +29,7 @@ import { noteBreak } from "./retry/crashes.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { AttemptTimer } from "./attempt-timer.ts";
 import { checkServer, needsServerCheck } from "./deferred-login.ts";
+import { LostWhileIdle } from "./lost-while-idle.ts";
 import { handleAnswer } from "../health/probes/requests.ts";
 
 /** An attempt with a connection of its own. `begin-attempt.ts` says when a call gets another kind. */
@@ -91,6 +92,7 @@ export class Attempt<R> implements Waiter {
     noteStatement(lease, this.pool.clock);
     if (isOnReplaced(this, lease, Infinity)) return this.giveUp(primaryReplaced("no"));
     if (!lease.connection.usable) {
+      if (lease.connection.wasLostWhileIdle) return this.#leaveLost(lease);
       return void connectionEnded(lease.connection).then((failure) => {
         if (!this.isSettled) this.destroy(lease, "broken");
         this.fail(failure);
@@ -151,9 +153,21 @@ export class Attempt<R> implements Waiter {
     const failure = asFailure(thrown);
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.fail(failure);
+    if (failure.phase === "connecting" && lease.connection.wasLostWhileIdle) {
+      return this.#leaveLost(lease);
+    }
     if (failure.connection === "broken") this.destroy(lease, "broken");
     else if (!this.operation.pinnedConnection?.lease) this.release(lease);
     this.fail(failure);
+  }
+
+  #leaveLost(lease: Lease): void {
+    // The others have not been watched either, and a reservation tries only a few.
+    this.pool.closeIdleOnes();
+    this.destroy(lease, "lost while idle");
+    // Without a lease, the attempt's time does not count as the endpoint's.
+    this.lease = undefined;
+    this.fail(new LostWhileIdle(lease.connection.endedBy));
   }
 
   giveUp(failure: LocalFailure): void {

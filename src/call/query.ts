@@ -20,6 +20,7 @@ import { toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
+import { skipsLostConnection } from "./lost-while-idle.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
@@ -114,6 +115,7 @@ function retryOrThrow(thrown: unknown, operation: Operation): Promise<void> | un
     return undefined;
   }
   if (endedAtQuestion(endpoint, operation, thrown)) return undefined;
+  if (skipsLostConnection(endpoint, operation, thrown)) return undefined;
   const failed = classifyAttempt(thrown, endpoint, operation); // classify
   attributeFailure(client, endpoint, operation, failed); // report
   const checked = refuseAfterCrashes(

@@ -6,7 +6,8 @@
  */
 
 import type { CriticalSections } from "../async/critical-sections.ts";
-import type { Connector } from "../ports/connector.ts";
+import type { ConnectReason } from "../model/connection-event.ts";
+import type { Connection, Connector } from "../ports/connector.ts";
 import { EarlyReads } from "./early-reads.ts";
 import type { Lease, Waiter } from "./lease.ts";
 import { Pool } from "./pool.ts";
@@ -76,6 +77,12 @@ export class RequestPool extends Pool {
     if (!lease) this.#watchForSection(waiter);
     this.#updateMax();
     return lease;
+  }
+
+  /** A call that finds its connection lost takes another one (`call/lost-while-idle.ts`). */
+  override add(connection: Connection, askedAt: number, because: ConnectReason): void {
+    connection.deferIdleWatch?.();
+    super.add(connection, askedAt, because);
   }
 
   override makeAvailable(lease: Lease, now: number): void {

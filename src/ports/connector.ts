@@ -305,6 +305,18 @@ export interface Connection {
    * next, with the result: a connector may ask for everything in this one statement, and answer those two from it.
    */
   inspect(isFull?: boolean): Promise<Inspection>;
+  /**
+   * @internal Where watching an idle socket is costly, lets the connection leave that out during a short pause, unless it has
+   * an `onNotification`. `onLost` may then come late, or the next statement fails unsent.
+   */
+  deferIdleWatch?(): void;
+  /** @internal After `deferIdleWatch`: it has served a statement, and had ended before the next one was sent. */
+  readonly wasLostWhileIdle?: boolean;
+  /**
+   * @internal During `ConnectOptions.sendEarly`: a pooler may answer, so it takes only a single read without settings. If
+   * that fails with the code `NOT_RUN`, it has to be sent again after the login.
+   */
+  readonly takesOnlyRead?: boolean;
   /** @internal What `ConnectOptions.asksRole` has brought, if anything. */
   readonly loginReport?: LoginReport | undefined;
   /**
@@ -449,6 +461,8 @@ export interface Connector {
   readonly listens?: boolean;
   /** @internal Whether its connections have `runSteps`. */
   readonly runsSteps?: boolean;
+  /** @internal Whether even its first login heeds `ConnectOptions.sendEarly`, and `asksRole`. */
+  readonly readsWithLogin?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
@@ -491,3 +505,8 @@ export interface Connector {
   /** Rejects with a `Failure` in phase `connecting`. */
   connect(options: ConnectOptions): Promise<Connection>;
 }
+
+/** @internal A `ConnectOptions.sendEarly` that heeds `Connection.takesOnlyRead`, and may therefore be called in any login. */
+export type EarlySender = NonNullable<ConnectOptions["sendEarly"]> & {
+  readonly knowsPoolers?: true;
+};

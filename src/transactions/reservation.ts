@@ -445,6 +445,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.#countUntil(isDispensable && this.transactionState === "idle" ? undefined : until);
     this.setIdle(until, (isTimeout) => {
       if (isTimeout) return this.#end(idleTooLong(endpoint, limitMs));
+      // It may have ended before it was reserved. The first statement replaces it.
+      if (this.#isUnused && connection.wasLostWhileIdle) return;
       this.idleFailure = connection.endedBy;
       this.#end(diedIdle(endpoint, connection.endedBy), "broken");
     });

@@ -7,6 +7,7 @@
 
 import { createAttempt } from "../call/begin-attempt.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
+import { LostWhileIdle } from "../call/lost-while-idle.ts";
 import { stepOf } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";
 import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
@@ -190,7 +191,8 @@ export function judgeSteps(
     const { at, isKnown } = failed;
     const operation = operations[at] as Operation;
     const judged = classifyAttempt(failed.error, endpoint, operation);
-    attributeFailure(client, endpoint, operation, judged);
+    const isReplaceable = failed.error instanceof LostWhileIdle && holder.mayStartAgain();
+    if (!isReplaceable) attributeFailure(client, endpoint, operation, judged);
     // Of a connection that was taken for reads, that refusal is expected.
     if (judged.outcome.kind === "readOnly" && holder.needsPrimary) {
       scope.keep(findPrimaryAgain(scope, endpoint));

@@ -224,6 +224,44 @@ const scenarios: Record<string, (scene: Scene) => Promise<unknown>> = {
     return written;
   },
 
+  async endedInPause({ db, admin }) {
+    const calls = [
+      () => write(db),
+      () => db.transaction(write),
+      () => db.transaction((tx) => pass(2 * HEARTBEAT_MS).then(() => write(tx))),
+      () => db.reserve(write),
+      () => db.reserve((own) => pass(2 * HEARTBEAT_MS).then(() => write(own))),
+    ];
+    const written: unknown[] = [];
+    for (const call of calls) {
+      const pids = await times(3, () => db.transaction((tx) => pass(20).then(() => backend(tx))));
+      // The test ends the connections when it sees these rows, and then removes them.
+      await admin.query("insert into endings select unnest($1::int[])", [pids]);
+      while ((await admin.query("select from endings")).rows.length > 0) await pass(5);
+      for (const pid of pids) await untilGone(admin, pid);
+      written.push(await call());
+    }
+    return { written, failed: db.stats().endpoints[0]?.failed };
+  },
+
+  async shortPauses({ db }) {
+    await write(db);
+    const { prototype } = ReadableStream, tee = Reflect.get(prototype, "tee");
+    const ages: number[] = [];
+    let answeredAt = Date.now();
+    prototype.tee = function (this: ReadableStream) {
+      ages.push(Date.now() - answeredAt);
+      return tee.call(this);
+    };
+    for (const ms of [5, 5, 5, 2 * HEARTBEAT_MS]) {
+      await write(db);
+      answeredAt = Date.now();
+      await pass(ms);
+    }
+    prototype.tee = tee;
+    return { isWatched: ages.length > 0, early: ages.filter((ms) => ms < 100) };
+  },
+
   async justNotified({ db, admin, section }) {
     const heard: string[] = [];
     await db.listen("first", (payload) => void heard.push(payload));

@@ -33,6 +33,7 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
     process.env["NODE_EXTRA_CA_CERTS"] = join(folder, "trusted.pem");
     cluster = await startEncrypted(1, { certificate: CERTIFICATE, key: KEY });
     await cluster.primary.query("create table seats (n int)");
+    await cluster.primary.query("create table endings (pid int)");
   });
   beforeEach(async () => {
     const { startWorkerd } = await import("./workerd.ts");
@@ -106,6 +107,35 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
       expect(await seats()).toHaveLength(2);
     });
 
+    test.each<[string, (proxy: TcpProxy) => Promise<unknown>]>([
+      ["terminated", () => cluster.primary.query("select pg_terminate_backend(pid) from endings")],
+      ["closed", (proxy) => proxy.behave({ kind: "acceptThenClose" }, "existing")],
+      ["reset", (proxy) => proxy.resetOpen()],
+    ])(
+      "connections that are %s in a short pause fail no call, even without retries",
+      async (_, end) => {
+        await cluster.primary.query("truncate seats");
+        await using proxy = await startProxy(cluster.primary.port);
+        const options = { execution: { retry: { type: "fixed", maxAttempts: 1, intervalMs: 0 } } };
+        const ran = run("endedInPause", {
+          ...order,
+          options,
+          urls: [proxy.via(cluster.primary.url())],
+        });
+        const isAsked = async () => (await cluster.primary.query("select from endings")).length > 0;
+        const ending = async (): Promise<void> => {
+          for (let call = 0; call < 5; call++) {
+            await until(isAsked, { what: "idle connections" });
+            await end(proxy);
+            await cluster.primary.query("delete from endings");
+          }
+        };
+        const expected = { written: [1, 1, 1, 1, 1], failed: 0 };
+        await Promise.all([expect(ran).resolves.toEqual(expected), ending()]);
+        expect(await cluster.primary.query("select from seats")).toHaveLength(5);
+      },
+    );
+
     test("listen() completes if the section begins just as notifications arrive", async () => {
       expect(await run("justNotified", order)).toEqual(Array(9).fill(true));
     });
@@ -160,6 +190,10 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
     ["reads its own write", "ownWrites", ["number", "number"]],
   ])("a critical section completes while another call %s", async (_, name, expected) => {
     expect(await run(name, withReplica())).toEqual(expected);
+  });
+
+  test("a socket's stream is copied only in a long pause", async () => {
+    expect(await run("shortPauses")).toEqual({ isWatched: true, early: [] });
   });
 
   test("the constructor's connection serves later calls", async () => {

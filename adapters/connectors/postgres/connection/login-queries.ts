@@ -8,7 +8,8 @@
  * - The Close of a portal that does not exist is answered in its turn. A proxy that chooses a server for each statement
  *   has none for this message, and answers it at once. It stands between Bind and Execute, where the server still
  *   buffers its BindComplete, so the order does not depend on timing.
- * - The query's portal can still be described after its Execute, so no proxy has ended the transaction.
+ * - The last query's portal can still be described after its Execute, so no proxy has ended the transaction. If another
+ *   query followed that message, pgpool-II 4.3 would leave about one login in ten without a response.
  *
  * @module
  */
@@ -20,6 +21,7 @@ import { mayBeRefusal, type Refusals } from "../../../shared/postgres/admin/refu
 import { SERVER } from "../../../shared/postgres/admin/server-processes.ts";
 import type { LoginQuery, Target } from "../../../shared/postgres/config/options.ts";
 import { serverFailure } from "../../../shared/postgres/protocol/failure.ts";
+import type { MessageWriter } from "../../../shared/postgres/protocol/frontend.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { INTERNAL_QUERY, Step } from "./step.ts";
 
@@ -31,19 +33,31 @@ const NO_PORTAL = "34000";
 
 export type { LoginQuery };
 
+/** A query that is prepared under a name, run and closed. */
+export interface NamedQuery {
+  readonly name: string;
+  readonly text: string;
+  answered(rows: readonly RawRow[]): void;
+}
+
+export function writeNamed(writes: MessageWriter, { name, text }: NamedQuery): MessageWriter {
+  return writes.parse(name, text, []).describe("S", name).bind(name, []).execute(0).close(name);
+}
+
 /**
  * Writes the request. Its response sets `status.pipelining`, and is passed to `answered`: the row of the identity
  * query, or `undefined` if the server has refused that. Returns whether the request includes the pipeline test.
  */
 export function writeLoginQueries(
   pipeline: Pipeline,
-  { target: { loginQuery }, refusals, extraQuery }: {
+  { target: { loginQuery }, refusals, extraQuery, lastQuery }: {
     readonly target: Target;
     readonly refusals: Refusals;
     readonly extraQuery: LoginQuery | undefined;
+    readonly lastQuery?: NamedQuery | undefined;
   },
   lost: (failure: Failure) => void,
-  answered: (row: RawRow | undefined) => void,
+  answered: (row: RawRow | undefined, hasFailed: boolean) => void,
 ): boolean {
   const { writes, status } = pipeline;
   const identity = IDENTITY_QUERIES.find((one) => refusals.allows(one)) ?? "";
@@ -53,10 +67,15 @@ export function writeLoginQueries(
   if (loginQuery && refusals.allows(loginQuery.text)) extras.push(loginQuery);
   if (isTested) {
     writes.parse("", identity, []).bind("", []).close("holdfast_none", "P");
-    writes.describe("P").execute(0).describe("P");
+    writes.describe("P").execute(0);
     for (const { text } of extras) {
       texts.push(text);
       writes.parse("", text, []).bind("", []).describe("P").execute(0);
+    }
+    writes.describe("P");
+    if (lastQuery) {
+      texts.push(lastQuery.text);
+      writeNamed(writes, lastQuery);
     }
     writes.sync();
   } else writes.query(identity);
@@ -71,12 +90,13 @@ export function writeLoginQueries(
         const answer = rest[index]?.answer ?? failure;
         if (answer) query.answered(answer, performance.now() - sentAt);
       }
+      if (rest.length > extras.length) lastQuery?.answered(rowsOf(rest.at(-1)));
       if (loginQuery && extras[rest.length] === loginQuery && mayBeRefusal(failure)) {
         refusals.note(loginQuery.text, failure);
       }
     }
     if (refusals.splitsPipelines) status.pipelining = "split";
-    answered(own && (rowsOf(own)[0] ?? []));
+    answered(own && (rowsOf(own)[0] ?? []), failure !== undefined);
   });
   return isTested;
 }

@@ -121,6 +121,10 @@ export class Pipeline {
   transactionState: TransactionState = "idle";
   inTransaction = false;
   endedBy: Failure | undefined;
+  /** Whether a request has been answered since the login. */
+  hasServed = false;
+  /** Whether the other side has ended the connection before anything of a further request was sent. */
+  endedWhileIdle = false;
   /** The last request in the queue; `undefined` if the queue is empty. */
   last: Request | undefined;
   /** The number of chunks read from the socket. */
@@ -244,6 +248,8 @@ export class Pipeline {
     // The requests after the current one have not run if they are still in the write buffer. Nor have they if
     // PostgreSQL itself ended the session, because their results would have arrived before its FATAL error.
     const haveNotRun = this.writes.size > 0 || isSessionEnd(failure);
+    const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
+    this.endedWhileIdle = this.hasServed && !isByClient && this.#phase === "connecting";
     this.state = "ended";
     this.endedBy = failure;
     this.#answerNext(undefined);
@@ -257,7 +263,6 @@ export class Pipeline {
       );
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
-    const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
     this.parts.listener.ended(!request && state === "open", isByClient);
   }
 
@@ -438,6 +443,7 @@ export class Pipeline {
     }
     // An implicit commit follows the last CommandComplete, so its warning is not in the result yet.
     if (result) result.warning ??= this.#warning;
+    this.hasServed = this.state === "open";
     this.transactionState = state;
     this.inTransaction = state !== "idle";
     this.#isLimited &&= this.inTransaction;

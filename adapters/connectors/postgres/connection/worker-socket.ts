@@ -6,6 +6,9 @@
  * not resolve until the section has ended, and cannot be withdrawn. So the read of an answer begins with the write that
  * asks for it, and an idle socket is watched through a copy of its stream (workerd 1.20261102.1).
  *
+ * The copy costs as much CPU time as a third of a query, and doubles that of all later reads. So the watch may be deferred
+ * through a short pause. The next write then looks for the end of the session before it sends anything.
+ *
  * @module
  */
 
@@ -39,6 +42,7 @@ interface Streams {
 /** The watch for what the server sends unasked: a notification, or the end of the session. */
 interface Watch {
   readonly since: number;
+  readonly readBytes: number;
   copy?: ReadableStreamBYOBReader;
 }
 
@@ -46,6 +50,9 @@ type Listener = (value: unknown) => void;
 
 /** Each read needs a new buffer. It has room for the login and a few rows, until a read fills it (our choice). */
 export const WORKER_READ_BYTES = { first: 4_096, later: 65_536 };
+
+/** A deferred watch begins after this idle time. Most pauses of a request are shorter (our choice). */
+const DEFERRED_WATCH_MS = 250;
 
 /**
  * Yields to workerd's event loop, by reading a body in memory. A timer would take a millisecond, and in older builds one
@@ -61,6 +68,8 @@ export class WorkerSocket {
   encrypted = false;
   /** Whether no answer is expected. */
   isIdle: (() => boolean) | undefined;
+  /** Whether nobody needs to hear at once what the server sends unasked. */
+  mayDeferWatch: (() => boolean) | undefined;
   /** Whether nothing has been sent since the socket was idle, although `write` was called. */
   isHoldingBack = false;
   readonly #listeners: Record<string, readonly Listener[]> = {};
@@ -69,6 +78,8 @@ export class WorkerSocket {
   #isReading = false;
   #isPaused = false;
   #watch: Watch | undefined;
+  /** One timer serves all pauses. It is never cleared: only its own request could do that. */
+  #hasWatchTimer = false;
   /** The write in progress, and those that wait for it. */
   readonly #writes: { readonly bytes: Uint8Array; readonly done: (() => void) | undefined }[] = [];
 
@@ -99,7 +110,7 @@ export class WorkerSocket {
   /** Calls `done` when the bytes are sent or dropped. Until then they must not change. */
   write(bytes: Uint8Array, done?: () => void): void {
     if (this.#watch) {
-      // A critical section may have kept the watch from reporting the end of the session.
+      // A watch that is deferred, or held up by a critical section, has not reported the end of the session.
       this.isHoldingBack = this.#writes.length === 0 && performance.now() > this.#watch.since;
       void this.#read();
     }
@@ -186,25 +197,43 @@ export class WorkerSocket {
   }
 
   #startWatching(lastChunkBytes: number): void {
-    const watch: Watch = { since: performance.now() };
     const { first, later } = WORKER_READ_BYTES;
+    const watch = { since: performance.now(), readBytes: lastChunkBytes < first ? first : later };
     this.#watch = watch;
-    this.#readCopy(watch, lastChunkBytes < first ? first : later).catch((error) => {
+    if (this.mayDeferWatch?.() === true) return this.#watchAfter(DEFERRED_WATCH_MS);
+    // A statement that follows at once needs no copy.
+    void nextTurn().then(() => {
+      if (this.#watch === watch) this.#watchIfDue();
+    });
+  }
+
+  #watchAfter(delayMs: number): void {
+    if (this.#hasWatchTimer) return;
+    this.#hasWatchTimer = true;
+    setTimeout(() => {
+      this.#hasWatchTimer = false;
+      this.#watchIfDue();
+    }, delayMs);
+  }
+
+  #watchIfDue(): void {
+    const watch = this.#watch;
+    if (!watch || watch.copy) return;
+    const leftMs = watch.since + DEFERRED_WATCH_MS - performance.now();
+    if (leftMs > 0 && this.mayDeferWatch?.() === true) return this.#watchAfter(leftMs);
+    this.#readCopy(watch).catch((error) => {
       if (this.#watch === watch) this.destroy(error);
     });
   }
 
-  async #readCopy(watch: Watch, bytes: number): Promise<void> {
-    // A statement that follows at once needs no copy.
-    await nextTurn();
-    if (this.#watch !== watch) return;
+  async #readCopy(watch: Watch): Promise<void> {
     const streams = this.#streams;
     streams.reader.releaseLock();
     const [readable, copy] = streams.readable.tee();
     streams.readable = readable;
     streams.reader = readable.getReader({ mode: "byob" });
     const reader = watch.copy = copy.getReader({ mode: "byob" });
-    const chunk = await reader.read(new Uint8Array(bytes));
+    const chunk = await reader.read(new Uint8Array(watch.readBytes));
     if (this.#watch !== watch) return;
     // The two branches change places. A second read of this chunk could be held up by a section that begins now.
     watch.copy = streams.reader;

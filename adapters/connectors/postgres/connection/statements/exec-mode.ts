@@ -181,7 +181,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const { text, params, options: { protocol, settings, isOneOff } } = step;
   // Like `pg`, parse on every run, so that literals, names, types and the query plan are always current.
   if (step.isSimple || protocol === "unnamed") {
-    return new Plan(step.isSimple ? "simple" : "unnamed", "certain", factsOf(text));
+    return new Plan(step.isSimple ? "simple" : "unnamed", "certain", factsFor(step));
   }
   const parsedBy = context.settings.keyWith(settings);
   // NUL is a safe separator, because no statement contains one.
@@ -198,6 +198,10 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
     return asKnown(step, own, context, risk);
   }
   return new Plan("prepared", "remembered", own);
+}
+
+function factsFor({ text, options }: Step): TextFacts {
+  return options.isOneOff === true ? new TextFacts(text) : factsOf(text);
 }
 
 function keepsStatements({ status, descriptions }: PlanningContext): boolean {
@@ -287,8 +291,8 @@ function withoutTypes(
   { types, status, now }: PlanningContext,
   risk: Risk,
 ): Plan {
-  const { text, params } = step;
-  const facts = step.options.isOneOff === true ? new TextFacts(text) : factsOf(text);
+  const { params } = step;
+  const facts = factsFor(step);
   const hints = params.map(typeHint);
   // Bytes that are assigned to a column stay undeclared: a text column would store a `bytea` as `\x…`.
   const declared = hints.map((hint, i) =>
@@ -304,9 +308,15 @@ function withoutTypes(
   };
   const statement = new Statement(key, description);
   const open = untypedValues(step, declared);
-  const mayGuess = risk !== "none" && !types.isCustom && status.isUtf8 &&
+  // ASCII is the same in all encodings of a server.
+  const fitsEncoding = status.isUtf8 || (status.isUnreported && open.every(isAscii));
+  const mayGuess = risk !== "none" && !types.isCustom && fitsEncoding &&
     open.every((value) => canBeGuessed(value, risk === "rerun"));
   const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
   const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
   return new Plan(mode, basis, statement, declared);
+}
+
+function isAscii(value: unknown): boolean {
+  return typeof value !== "string" || !/[\x80-\uffff]/.test(value);
 }
