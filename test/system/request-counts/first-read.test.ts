@@ -110,6 +110,21 @@ describe.skipIf(whyNoCluster()).each([["scram-sha-256", 3], ["trust", 1]] as con
           expect(await countsAt(pooler.url())).toEqual({ counts, role: "primary" });
         });
 
+        test("waits for a busy pool on its one login", async () => {
+          await using pooler = await startPooler(cluster, { mode, size: 1 });
+          const other = new pg.Client(pooler.url());
+          await other.connect();
+          // Longer than the wait for a proxy that may have dropped the login's queries.
+          const busy = other.query("select pg_sleep(1.5)").finally(() => void other.end());
+          const sleeping = "select from pg_stat_activity where wait_event = 'PgSleep'";
+          await until(async () => (await cluster.primary.query(sleeping)).length > 0, {
+            what: "the other client's statement",
+          });
+          const { request } = await isolate(pooler.url());
+          expect(await request(read)).toHaveLength(1);
+          await busy;
+        });
+
         test("shares one Sync with the login's queries", async () => {
           await using pooler = await startPooler(cluster, { mode });
           const { request, lines } = await isolate(pooler.url());

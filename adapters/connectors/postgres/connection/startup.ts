@@ -174,7 +174,8 @@ function logIn(
     const ready = (): void => {
       if (target.hyperdrive) return resolve({ row: [], isOpen });
       if (!isQuerySent) return sendIdentityQuery(isDirect || status.seemsLikePostgres);
-      if (isDirect) return;
+      // PgBouncer drops nothing. It is silent while its pool is busy, and a second login would run the read twice.
+      if (isDirect || (isOpen && status.isPgBouncer)) return;
       timer = setTimeout(() => pipeline.end(silentFailure()), UNANSWERED_MS);
     };
     pipeline.add({ steps: [], next: 0, end: 0, lost, ready });
