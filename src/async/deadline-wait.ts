@@ -4,22 +4,19 @@
  * @module
  */
 
-import type { Timer } from "../ports/runtime.ts";
 import type { DeadlineTimers, Entry } from "./deadline-timers.ts";
 import type { WaitEnd, Waiting } from "./wait.ts";
 
-class DeadlineWait implements Entry {
-  dueAt = 0;
-  place = -1;
-  turn = 0;
-  previous: Entry | undefined = undefined;
-  next: Entry | undefined = undefined;
-  timer: Timer | undefined = undefined;
-  readonly wake: () => void;
-
-  constructor(wake: () => void) {
-    this.wake = wake;
-  }
+function entryOf(wake: () => void): Entry {
+  return {
+    dueAt: 0,
+    place: -1,
+    turn: 0,
+    previous: undefined,
+    next: undefined,
+    timer: undefined,
+    wake,
+  };
 }
 
 /** Waits until `work` settles, at most until `deadlineAt`. Never rejects. */
@@ -39,7 +36,7 @@ export function waitUntilDeadline(
     };
     const cut = (event?: unknown): void => end(event ? "aborted" : "closed");
     const done = (): void => end("done");
-    const entry = new DeadlineWait(() => end("late"));
+    const entry = entryOf(() => end("late"));
     timers.set(entry, deadlineAt, clock.now());
     signal?.addEventListener("abort", cut);
     cancels.add(cut);

@@ -119,18 +119,21 @@ export class RequestPool extends Pool {
   /** A caller in a critical section would wait in vain for the statements and connects from before it. */
   #watchForSection(waiter: Waiter): void {
     const { sections } = this.#environment;
+    // The client keeps the tasks of a request that ends first, which must not keep the call and its parameters.
+    const caller = new WeakSet([waiter]);
     sections?.ifInside(() => {
       const { size } = this;
-      if (!this.#suspended) this.#suspendBefore(waiter, sections);
+      if (!this.#suspended) this.#suspendBefore(caller, sections);
       if (this.size === size) this.connectNow();
     });
   }
 
   /** With a connection of the section, the earlier callers would go on inside it. */
-  #suspendBefore(first: Waiter, sections: CriticalSections): void {
+  #suspendBefore(caller: WeakSet<Waiter>, sections: CriticalSections): void {
     const queued = this.waiters.clear();
-    const earlier = queued.slice(0, Math.max(0, queued.indexOf(first)));
-    const suspended = new Set(earlier.filter(({ waitsSince }) => waitsSince <= first.waitsSince));
+    const at = Math.max(0, queued.findIndex((one) => caller.has(one)));
+    const since = queued[at]?.waitsSince ?? -Infinity;
+    const suspended = new Set(queued.slice(0, at).filter(({ waitsSince }) => waitsSince <= since));
     for (const waiter of queued) if (!suspended.has(waiter)) this.waiters.add(waiter);
     this.permits.waiting -= suspended.size;
     this.#suspended = suspended;
