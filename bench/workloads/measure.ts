@@ -127,17 +127,20 @@ async function start(
   );
 }
 
-/** Runs a section's workloads. As in an application, one process serves them all, unless peak memory is measured. */
+/** Runs a section's workloads. As in an application, one process serves them all, unless one needs its own or peak memory is measured. */
 async function measureSection(
   section: Section,
   effort: WorkloadsEffort,
   { primary }: Cluster,
   open: (name: string) => Promise<WorkloadProcess>,
 ): Promise<readonly WorkloadResult[]> {
-  const running = new Map<string, WorkloadProcess>();
+  const shared = new Map<string, WorkloadProcess>();
+  const own = new Map<string, WorkloadProcess>();
   const results: WorkloadResult[] = [];
   try {
     for (const workload of section.workloads) {
+      const isAlone = section.metrics.includes("peakMb") || WORKLOADS[workload]?.isAlone === true;
+      const running = isAlone ? own : shared;
       for (const name of namesIn(section, workload)) {
         if (!running.has(name)) running.set(name, await open(name));
       }
@@ -145,7 +148,7 @@ async function measureSection(
       const tally = await runRounds(section, effort, workload, contestants);
       results.push(summarise(section, workload, tally));
       for (const [name, { ok }] of tally) {
-        if (ok && !section.metrics.includes("peakMb")) continue;
+        if (ok && !isAlone) continue;
         await running.get(name)?.stop();
         running.delete(name);
       }
@@ -153,7 +156,7 @@ async function measureSection(
     }
     return results;
   } finally {
-    await Promise.all([...running.values()].map((each) => each.stop()));
+    await Promise.all([...shared.values(), ...own.values()].map((each) => each.stop()));
   }
 }
 

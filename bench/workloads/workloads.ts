@@ -28,6 +28,8 @@ export interface Workload {
   readonly hasSingleWrites?: boolean;
   /** How many operations each driver runs before the rounds. V8 optimises a function by its calls, not by the time. */
   readonly warmUp: number;
+  /** Whether it gets new processes, because its rate depends on the heap that earlier workloads have left. */
+  readonly isAlone?: boolean;
   readonly run: (db: WorkloadDriver) => Promise<unknown>;
 }
 
@@ -99,7 +101,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   bytea: {
     callers: 4,
-    warmUp: 1_000,
+    warmUp: 3_000,
+    isAlone: true,
     run: range<{ image: Uint8Array }>(
       "products",
       "image",
@@ -164,10 +167,11 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
         await lookUpOnce(tx);
       }),
   },
-  // The long warm-up lets every connection prepare every statement.
+  // The long warm-up lets every connection prepare every statement, and run it until it has a generic plan.
   "2,000 texts": {
     callers: 32,
-    warmUp: 60_000,
+    warmUp: 200_000,
+    isAlone: true,
     run: (db) => lookUp(db, numberedText(firstKey(1, 2_000))),
   },
 };
