@@ -51,4 +51,5 @@ export const BEFORE_RELEASE: readonly string[] = [
   ...PARTS.map((part) => `npm run bench -- --quick --only ${part}`),
   "npm run bench -- --quick --only streams --runtime node --json",
   "npm run bench -- --quick --only workloads --section node",
+  "npm run bench -- --quick --only workloads --section node --workload transaction",
 ];
