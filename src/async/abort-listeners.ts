@@ -20,8 +20,8 @@ const OWN_LISTENER: unique symbol = Symbol("listener");
 type Signal = AbortSignal & { [OWN_LISTENER]?: Abortable[] };
 
 /**
- * Gives a signal of holdfast's own, which has few users at a time, one listener for its whole life. That saves adding and removing one for each statement,
- * which is slow in Node. An application's signal has to be left as it was.
+ * Gives a signal of holdfast's own, which has few users at a time, one listener for its whole life. That saves adding and
+ * removing one for each statement, which is slow in Node. An application's signal has to be left as it was.
  */
 export function keepListener(signal: Signal): void {
   const users: Abortable[] = [];

@@ -120,12 +120,7 @@ export async function runOnce<T>(
   await connection.open();
   const open = new OpenTransaction(connection);
   const working = open.complete(work);
-  const how = await waitUntilDeadline(
-    scope,
-    call.signal,
-    deadlineAt,
-    working,
-  );
+  const how = await waitUntilDeadline(scope, call.signal, deadlineAt, working);
   // The caller's function cannot be stopped, but its connection can be closed.
   if (how !== "done") throw open.giveUp(how);
   let value: T;

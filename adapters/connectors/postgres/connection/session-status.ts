@@ -100,7 +100,7 @@ export class SessionStatus implements OutputSettings {
   }
 
   /** Whether the end of the login looks like that of PostgreSQL or PgBouncer, which both answer a Flush. */
-  get seemsLikePostgres(): boolean {
+  get looksLikePostgres(): boolean {
     const pid = this.key?.pid ?? 0;
     return this.isPgBouncer ||
       (pid > 0 && pid <= MAX_PROCESS_ID && this.reportedRole !== undefined);

@@ -173,7 +173,7 @@ function logIn(
     };
     const ready = (): void => {
       if (target.hyperdrive) return resolve({ row: [], isOpen });
-      if (!isQuerySent) return sendIdentityQuery(isDirect || status.seemsLikePostgres);
+      if (!isQuerySent) return sendIdentityQuery(isDirect || status.looksLikePostgres);
       // PgBouncer drops nothing. It is silent while its pool is busy, and a second login would run the read twice.
       if (isDirect || (isOpen && status.isPgBouncer)) return;
       timer = setTimeout(() => pipeline.end(silentFailure()), UNANSWERED_MS);
