@@ -1,16 +1,18 @@
 /**
  * `npm run dev`: the Worker of `wrangler.toml` on this machine, over a real PostgreSQL primary with two replicas.
- * Ctrl-C stops both, and leaves nothing behind.
+ * It takes the commands of `npm run cluster`. Ctrl-C stops both, and leaves nothing behind.
  */
 
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { startCluster, whyNoCluster } from "../test/support/cluster/mod.ts";
+import { LocalCluster } from "./cluster/local-cluster.ts";
+import { abortOnSignals, messageOf, takeCommands } from "./cluster/prompt.ts";
 import { ROOT } from "./step.ts";
 
 /** Turns off wrangler's telemetry, banner and download of `request.cf`, and logs only warnings and errors. */
@@ -52,19 +54,15 @@ function killGroup(pid: number | undefined): void {
 }
 
 async function main(): Promise<void> {
-  const missing = whyNoCluster();
-  if (missing !== undefined) throw new Error(missing);
-  const stopped = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopped.abort());
-
+  const stopped = abortOnSignals();
   const port = await choosePort(process.env["PORT"]);
   console.log("Building a primary and two streaming replicas …");
-  await using cluster = await startCluster({ replicas: 2 });
-  await cluster.primary.query(readFileSync(join(ROOT, "examples/orders.sql"), "utf8"));
+  await using cluster = await LocalCluster.start(2);
+  await cluster.sql(readFileSync(join(ROOT, "examples/orders.sql"), "utf8"));
   const folder = mkdtempSync(join(tmpdir(), "holdfast-dev-"));
   const token = randomBytes(16).toString("hex");
   const secrets = join(folder, "secrets.env");
-  const urls = cluster.nodes.map((node) => node.url()).join(" ");
+  const urls = cluster.urls.join(" ");
   writeFileSync(secrets, `DATABASE_URLS="${urls}"\nHOLDFAST_TOKEN="${token}"\n`, { mode: 0o600 });
   const wrangler = spawn(process.execPath, [
     join(ROOT, "node_modules/wrangler/bin/wrangler.js"),
@@ -100,9 +98,10 @@ async function main(): Promise<void> {
       console.log(`  curl -H "authorization: Bearer ${token}" ${url}/health`);
       const order = `'{ "key": "1", "item": "rope" }'`;
       console.log(`  curl -H "authorization: Bearer ${token}" -d ${order} ${url}/orders\n`);
-      for (const node of cluster.nodes) console.log(`  ${node.name.padEnd(9)} ${node.url()}`);
-      console.log("\nCtrl-C stops the Worker and every server.");
-      await new Promise((resolve) => stopped.signal.addEventListener("abort", resolve));
+      console.log(`DATABASE_URLS="${urls}"\n`);
+      await takeCommands(cluster, stopped);
+      // Without an input, as in the background, the Worker keeps running.
+      if (!stopped.signal.aborted) await once(stopped.signal, "abort");
     }
   } finally {
     wrangler.kill("SIGINT");
@@ -113,6 +112,6 @@ async function main(): Promise<void> {
 }
 
 await main().catch((error: unknown) => {
-  console.error(error instanceof Error ? error.message : error);
+  console.error(messageOf(error));
   process.exitCode = 1;
 });

@@ -18,7 +18,7 @@ export interface Address {
 /** A row as `pg` gives it. */
 export type AdminRow = Record<string, unknown>;
 
-/** Runs one statement and closes; rejects when the whole of it takes longer than `timeoutMs`. */
+/** Runs a text, returns its last rows and closes; rejects when the whole of it takes longer than `timeoutMs`. */
 export async function ask<R extends AdminRow = AdminRow>(
   address: Address,
   text: string,
@@ -48,7 +48,8 @@ export async function ask<R extends AdminRow = AdminRow>(
         timeoutMs,
       );
     });
-    return (await Promise.race([answer, tooLate])).rows;
+    // For a text of several statements, `pg` returns a list of results.
+    return [await Promise.race([answer, tooLate])].flat().at(-1)?.rows ?? [];
   } finally {
     clearTimeout(late);
     client.connection.stream.destroy();

@@ -63,6 +63,10 @@ export class ClusterNode {
     return this.#server.running;
   }
 
+  get frozen(): boolean {
+    return this.#server.frozen;
+  }
+
   /** The end of the server's log, for messages. */
   tail(lines?: number): string {
     return this.#server.tail(lines);
@@ -95,8 +99,8 @@ export class ClusterNode {
   }
 
   /** Runs a script as the ordinary role, which then owns what it creates and so may alter and drop it. */
-  async migrate(script: string): Promise<void> {
-    await ask(this.#address(this.#facts.user), script);
+  migrate(script: string): Promise<AdminRow[]> {
+    return ask(this.#address(this.#facts.user), script);
   }
 
   #address(user: string, database: string = this.#facts.database): Address {

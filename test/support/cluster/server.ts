@@ -47,6 +47,10 @@ export class Server {
       alive(child.pid);
   }
 
+  get frozen(): boolean {
+    return this.running && this.#frozen;
+  }
+
   /** The last lines of the log. */
   tail(lines: number = 15): string {
     if (!existsSync(this.#log)) return "";
