@@ -25,13 +25,15 @@ export interface Doc {
   readonly examples: readonly string[];
 }
 
-/** A class, an interface, a type alias, or one overload of a function. */
+/** A class, an interface, a type alias, a constant, a namespace, or one overload of a function. */
 export interface Declaration {
   readonly name: string;
   readonly source: Source;
   readonly node: ESTree.Node;
   readonly doc: Doc;
 }
+
+type Statement = ESTree.Program["body"][number];
 
 const CODE_BLOCK = /```[^]*?```/g;
 
@@ -51,20 +53,56 @@ export function sourceOf(path: string): Source {
 /** The declarations that a name stands for in a file, through imports and re-exports. Empty for a global or a package's name. */
 export function lookUp(source: Source, name: string): Declaration[] {
   const found = source.program.body.flatMap((statement): Declaration[] => {
-    const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
-    if (node && "id" in node && node.id && codeOf(source, node.id) === name) {
-      return [{ name, source, node, doc: docOf(source, statement) }];
+    const own = declaredBy(source, statement).filter((one) => one.name === name);
+    if (own.length > 0) return own;
+    if (statement.type === "ExportDefaultDeclaration") {
+      return name === "default" ? lookUp(source, codeOf(source, statement.declaration)) : [];
     }
-    if (!("source" in statement) || !statement.source?.value.startsWith(".")) return [];
-    const named = statement.type === "ExportAllDeclaration"
-      ? statement
-      : statement.specifiers.find(({ local }) => codeOf(source, local) === name);
-    const there = named?.type === "ImportSpecifier" ? codeOf(source, named.imported) : name;
-    return named !== undefined
-      ? lookUp(sourceOf(join(dirname(source.file), statement.source.value)), there)
-      : [];
+    const target = targetOf(source, statement);
+    if (target === undefined || !("source" in statement)) return [];
+    if (statement.type === "ExportAllDeclaration") return lookUp(target, name);
+    return statement.specifiers.flatMap((one) => {
+      if (one.type !== "ImportSpecifier" && one.type !== "ExportSpecifier") return [];
+      const [here, there] = one.type === "ImportSpecifier"
+        ? [one.local, one.imported]
+        : [one.exported, one.local];
+      return codeOf(source, here) === name ? lookUp(target, codeOf(source, there)) : [];
+    });
   });
   return [...new Map(found.map((one) => [one.node, one])).values()];
+}
+
+/** The names that a file exports, in its order, without those of an `export *` from a package. */
+export function exportedNames(source: Source): string[] {
+  const names = source.program.body.flatMap((statement) => {
+    if (statement.type === "ExportDefaultDeclaration") return ["default"];
+    if (statement.type === "ExportAllDeclaration") {
+      const target = targetOf(source, statement);
+      return target === undefined ? [] : exportedNames(target);
+    }
+    if (statement.type !== "ExportNamedDeclaration") return [];
+    return [
+      ...declaredBy(source, statement).map(({ name }) => name),
+      ...statement.specifiers.map((one) => codeOf(source, one.exported)),
+    ];
+  });
+  return [...new Set(names)];
+}
+
+function declaredBy(source: Source, statement: Statement): Declaration[] {
+  const whole = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
+  const nodes = whole?.type === "VariableDeclaration" ? whole.declarations : [whole];
+  return nodes.flatMap((node) =>
+    node && "id" in node && node.id?.type === "Identifier"
+      ? [{ name: node.id.name, source, node, doc: docOf(source, statement) }]
+      : []
+  );
+}
+
+/** The project's file that an import or a re-export names. */
+function targetOf(source: Source, statement: Statement): Source | undefined {
+  if (!("source" in statement) || !statement.source?.value.startsWith(".")) return undefined;
+  return sourceOf(join(dirname(source.file), statement.source.value));
 }
 
 /** The first declaration of a name that an entry of the package exports. Throws if there is none. */
@@ -80,7 +118,7 @@ export function docOf({ text }: Source, { start }: { readonly start: number }): 
   if (!before.endsWith("*/")) return { text: "", tags: [], examples: [] };
   const comment = before.slice(before.lastIndexOf("/**") + 3, -2)
     .replaceAll(/^ *\* ?/gm, "");
-  const [prose = "", ...tags] = comment.replaceAll(CODE_BLOCK, "").split(/\s@(?=[a-z]+\s)/);
+  const [prose = "", ...tags] = comment.replaceAll(CODE_BLOCK, "").split(/\s@(?=[a-z]+(?:\s|$))/);
   return {
     text: prose.trim(),
     examples: comment.match(CODE_BLOCK)?.filter((code) => code.includes('from "holdfast')) ?? [],
@@ -89,6 +127,11 @@ export function docOf({ text }: Source, { start }: { readonly start: number }): 
       value: tag.replace(/^\w+/, "").trim(),
     })),
   };
+}
+
+/** The comment at the beginning of a file. */
+export function moduleDocOf(source: Source): Doc {
+  return docOf(source, { start: source.text.indexOf("*/") + 2 });
 }
 
 /** The value of a doc comment's tag; `undefined` if it has no such tag. */

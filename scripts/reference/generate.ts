@@ -6,10 +6,10 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { ROOT } from "../step.ts";
-import { apiPage } from "./api-page.ts";
+import { apiIndex, apiPages } from "./api-page.ts";
 import { withExports, withImports, withPaths } from "./entry-points.ts";
 import { optionsPage } from "./options-page.ts";
 import { optionModules } from "./options.ts";
@@ -35,7 +35,8 @@ function generate(): [string, string][] {
     }),
     ...Object.entries(optionModules()),
     page("docs/options.md", optionsPage()),
-    page("docs/api.md", apiPage()),
+    page("docs/api.md", apiIndex()),
+    ...apiPages(),
   ].map(([file, input]) => {
     const args = ["fmt", `--ext=${extname(file).slice(1)}`, "-"];
     const deno = join(ROOT, "node_modules/.bin/deno");
@@ -43,14 +44,23 @@ function generate(): [string, string][] {
   });
 }
 
+/** The pages of entry points that no longer exist. */
+function surplusPages(generated: ReadonlyMap<string, string>): string[] {
+  return globSync("docs/api/*", { cwd: ROOT }).filter((file) => !generated.has(file));
+}
+
 /** Says which generated files are out of date; empty if none is. */
 export function compareGenerated(): string {
-  const outdated = generate().filter(([file, text]) => read(file) !== text).map(([file]) => file);
+  const generated = new Map(generate());
+  const changed = [...generated.keys()].filter((file) =>
+    !existsSync(join(ROOT, file)) || read(file) !== generated.get(file)
+  );
+  const outdated = [...changed, ...surplusPages(generated)];
   return outdated.length === 0 ? "" : `Out of date: ${outdated.join(", ")}. Run \`npm run api\`.`;
 }
 
 if (import.meta.main) {
-  for (const [file, text] of generate()) {
-    writeFileSync(join(ROOT, file), text);
-  }
+  const generated = new Map(generate());
+  for (const file of surplusPages(generated)) rmSync(join(ROOT, file));
+  for (const [file, text] of generated) writeFileSync(join(ROOT, file), text);
 }

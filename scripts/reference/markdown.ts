@@ -6,15 +6,15 @@
 
 import { type Doc, oneLine, tagOf } from "./declarations.ts";
 
-/** A comment's text, with `{@link}` tags as code and the names of pages as links. */
-export function prose(text: string): string {
+/** A comment's text, with `{@link}` tags as code and the names of pages as links. `docs` is the path to that folder. */
+export function prose(text: string, docs = ""): string {
   return text.replaceAll(/\{@link\s+([\w.]+)\}/g, "`$1`")
-    .replaceAll(/`?docs\/([\w-]+\.md)(#[\w-]+)?`?/g, "[$1]($1$2)");
+    .replaceAll(/`?docs\/([\w-]+\.md)(#[\w-]+)?`?/g, `[$1](${docs}$1$2)`);
 }
 
 /** The `@default` of a comment; empty if it has none. */
-export function defaultOf(doc: Doc): string {
-  return prose(tagOf(doc, "default") ?? "")
+export function defaultOf(doc: Doc, docs = ""): string {
+  return prose(tagOf(doc, "default") ?? "", docs)
     .replace(/^\{undefined\}(?:: |$)/, "")
     .replace(/^\{([^\s`]*)\}/, "`$1`")
     .replace(/^\{(.*)\}/, "$1");
@@ -28,4 +28,9 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
     return `| ${cells.map((cell) => oneLine(cell).replaceAll("|", "\\|")).join(" | ")} |`;
   });
   return `<!-- deno-fmt-ignore -->\n${lines.join("\n")}`;
+}
+
+/** The anchor that GitHub gives to a heading. */
+export function anchorOf(title: string): string {
+  return `#${title.toLowerCase().replaceAll(/[^\w -]/g, "").replaceAll(" ", "-")}`;
 }

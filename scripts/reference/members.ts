@@ -24,7 +24,9 @@ export function membersOf(source: Source, node: ESTree.Node): Member[] {
   const within = (nodes: readonly ESTree.Node[]): Member[] =>
     nodes.flatMap((inner) => membersOf(source, inner));
   if (node.type === "ClassDeclaration") return within(withoutImplementations(source, node));
-  if (node.type === "TSInterfaceDeclaration") return within([...node.body.body, ...node.extends]);
+  if (node.type === "TSInterfaceDeclaration") {
+    return withInherited(within(node.body.body), within(node.extends));
+  }
   if (node.type === "TSTypeAliasDeclaration") return within([node.typeAnnotation]);
   if (node.type === "TSTypeLiteral") return within(node.members);
   if (node.type === "TSIntersectionType" || node.type === "TSUnionType") return within(node.types);
@@ -36,6 +38,22 @@ export function membersOf(source: Source, node: ESTree.Node): Member[] {
   const isPublic = member !== undefined && tagOf(member.doc, "internal") === undefined &&
     !/^(?:#|Symbol\.|constructor$)/.test(member.name);
   return isPublic ? [member] : [];
+}
+
+/** A member that is declared again replaces the inherited one, and keeps that one's comment if it has none. */
+function withInherited(own: readonly Member[], inherited: readonly Member[]): Member[] {
+  const described = own.map((one) => {
+    const parent = inherited.find(({ name }) => name === one.name);
+    return parent !== undefined && one.doc.text === "" ? { ...one, doc: parent.doc } : one;
+  });
+  return [...described, ...inherited.filter(({ name }) => !own.some((one) => one.name === name))];
+}
+
+/** The constructors that a class declares for its users. Its code begins with the parameters. */
+export function constructorsOf(source: Source, node: ESTree.Node): Member[] {
+  if (node.type !== "ClassDeclaration") return [];
+  return withoutImplementations(source, node).flatMap((one) => memberOf(source, one) ?? [])
+    .filter(({ name, doc }) => name === "constructor" && tagOf(doc, "internal") === undefined);
 }
 
 function referenced(source: Source, name: string, [of, keys]: readonly ESTree.Node[]): Member[] {
@@ -63,6 +81,10 @@ function withoutImplementations(source: Source, { body: { body } }: ESTree.Class
 }
 
 function memberOf(source: Source, node: ESTree.Node): Member | undefined {
+  if (node.type === "TSCallSignatureDeclaration") {
+    const [doc, code] = [docOf(source, node), codeOf(source, node)];
+    return { name: "(call)", source, doc, code, type: undefined, isOptional: false };
+  }
   if (!("key" in node)) return undefined;
   const isOptional = "optional" in node && node.optional === true;
   const named = { name: codeOf(source, node.key), source, doc: docOf(source, node), isOptional };
@@ -74,5 +96,6 @@ function memberOf(source: Source, node: ESTree.Node): Member | undefined {
   const method = node.type === "MethodDefinition" ? node : undefined;
   if (method?.kind === "get") return field(method.value.returnType?.typeAnnotation);
   const end = method?.value.body?.start ?? node.end;
-  return { ...named, type: undefined, code: codeOf(source, { start: node.key.end, end }) };
+  const code = codeOf(source, { start: node.key.end, end }).replace(/^\?/, "");
+  return { ...named, type: undefined, code };
 }

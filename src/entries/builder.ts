@@ -100,7 +100,7 @@ export class AvailabilitySystemBuilder {
   }
 }
 
-/** The guide's summary of all endpoints. */
+/** A summary of all endpoints. */
 export interface SystemStats {
   readonly totalEndpoints: number;
   /** Endpoints that get traffic: their circuit is closed, and they are not being removed. */
@@ -114,7 +114,7 @@ export interface SystemStats {
   readonly endpointsByRole: Readonly<Record<string, number>>;
 }
 
-/** The guide's system object. */
+/** What an {@link AvailabilitySystemBuilder} builds. */
 export class AvailabilitySystem implements AsyncDisposable {
   /** The same client with holdfast's own methods. */
   readonly holdfast: Holdfast;
@@ -143,7 +143,7 @@ export class AvailabilitySystem implements AsyncDisposable {
     return this.holdfast.execute<R>(sql, params);
   }
 
-  /** The guide's summary. */
+  /** Returns a summary of all endpoints. */
   getSystemStats(): SystemStats {
     const stats = this.holdfast.stats();
     const reading = alertMetricsOf(stats);
@@ -186,7 +186,7 @@ export class AvailabilitySystem implements AsyncDisposable {
   }
 }
 
-/** The guide's `DatabaseEndpoint::new(id, config, role, weight)`, with a connector in the place of the config. */
+/** Returns an endpoint's options, for the builder's `addDatabaseEndpoint`. */
 export function databaseEndpoint(
   id: string,
   connector: EndpointOptions["connector"],

@@ -92,7 +92,7 @@ export interface Answer<R = Row> {
   readonly lastInsertId?: string | number | bigint;
   /** The server's command tag: `SELECT`, `INSERT`, `COMMIT`, `ROLLBACK` … */
   readonly command?: string;
-  /** A notice that changes what success means: see `outcomes/answer-warnings.ts`. */
+  /** A notice that changes what success means, such as that no synchronous replica confirmed the commit. */
   readonly warning?: ServerWarning;
 }
 

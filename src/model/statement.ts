@@ -19,7 +19,7 @@ export type Dialect = "postgres" | "mysql";
  */
 export type Intent = "read" | "write" | "transaction" | "ddl" | "session" | "unknown";
 
-/** The availability guide's query types. */
+/** The kind of a statement, as a caller of the builder's `executeQuery` declares it. */
 export type QueryType =
   | "select"
   | "insert"

@@ -8,7 +8,7 @@ import { startCluster, whyNoCluster } from "../support/cluster/mod.ts";
 import { installPacked } from "./packed.ts";
 
 const RECIPE = /```text\n(import \{ createRequire[^]*?)```/.exec(
-  readFileSync(new URL("../../docs/move-over.md", import.meta.url), "utf8"),
+  readFileSync(new URL("../../docs/pg.md", import.meta.url), "utf8"),
 )?.[1] ?? "";
 
 const FILES = {

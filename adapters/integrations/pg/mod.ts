@@ -1,5 +1,6 @@
 /**
- * The module `pg`, with a `Pool` and a `Client` that run their queries through holdfast.
+ * The module `pg`, with a `Pool` and a `Client` that run their queries through holdfast. It also exports all types
+ * of `pg`. See docs/pg.md.
  *
  * @module
  */

@@ -41,7 +41,7 @@ export interface AlertRule {
 }
 
 /**
- * The default rules: the three of the availability guide, and five more. To add yours:
+ * The default rules, which docs/monitoring.md#alerts lists. To add yours:
  * `[...DEFAULT_ALERTS, mine]`.
  */
 export const DEFAULT_ALERTS: readonly AlertRule[] = [

@@ -14,6 +14,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "docs/hosts.md": ["createHoldfast"],
   // Code and libraries that are written for `pg`.
   "docs/move-over.md": ["holdfast/pg"],
+  "docs/pg.md": ["holdfast/pg"],
   "docs/types.md": ["holdfast/pg"],
   "docs/use-with.md": ["holdfast/pg"],
 };

@@ -34,9 +34,9 @@ export interface Visit {
 
 const PAGE = "docs/frameworks.md";
 
-/** A framework's row in the table of docs/read-your-writes.md. */
+/** A framework's row in the table of docs/frameworks.md. */
 export function rowOf(framework: string): { readonly file: string; readonly line: string } {
-  const [, , file, line] = readFileSync(join(ROOT, "docs/read-your-writes.md"), "utf8").split("\n")
+  const [, , file, line] = readFileSync(join(ROOT, PAGE), "utf8").split("\n")
     .map((row) => row.split("|").map((cell) => cell.trim().replaceAll("`", "")))
     .find(([, name]) => name === framework) ?? [];
   assert.ok(file && line, `The manual has no row for ${framework}`);
