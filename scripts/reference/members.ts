@@ -90,6 +90,14 @@ function memberOf(source: Source, node: ESTree.Node): Member | undefined {
   const named = { name: codeOf(source, node.key), source, doc: docOf(source, node), isOptional };
   const field = (type: ESTree.Node | undefined): Member | undefined =>
     type && { ...named, type, code: codeOf(source, type) };
+  if (
+    node.type === "PropertyDefinition" && !node.typeAnnotation && node.value?.type === "Literal"
+  ) {
+    // An override, such as an error's `name`, is described with its parent.
+    if (node.override === true) return undefined;
+    const code = node.readonly === true ? codeOf(source, node.value) : typeof node.value.value;
+    return { ...named, type: node.value, code };
+  }
   if (node.type === "TSPropertySignature" || node.type === "PropertyDefinition") {
     return field(node.typeAnnotation?.typeAnnotation);
   }

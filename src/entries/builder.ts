@@ -102,6 +102,7 @@ export class AvailabilitySystemBuilder {
 
 /** A summary of all endpoints. */
 export interface SystemStats {
+  /** The number of endpoints. */
   readonly totalEndpoints: number;
   /** Endpoints that get traffic: their circuit is closed, and they are not being removed. */
   readonly availableEndpoints: number;
@@ -109,6 +110,7 @@ export interface SystemStats {
   readonly avgResponseTimeMs: number;
   /** The mean health score, from 0 to 100. */
   readonly avgHealthScore: number;
+  /** This client's open connections to all endpoints. */
   readonly totalConnections: number;
   /** The number of endpoints with each role. Roles without an endpoint are absent. */
   readonly endpointsByRole: Readonly<Record<string, number>>;

@@ -22,12 +22,15 @@ export type Tags = Readonly<Record<string, string>>;
 
 /** A declared endpoint, after its options were checked and its role was normalised. */
 export interface Endpoint {
+  /** Its name in results, errors, events and commands. */
   readonly id: string;
   /** The declared role; `undefined`: holdfast finds it out. */
   readonly role: Role | undefined;
+  /** Whether it was declared to take writes. */
   readonly access: Access;
   /** The endpoint's share of the load among its peers. 0: standby, used only when no other endpoint is left. */
   readonly weight: number;
+  /** The labels by which a read preference can choose it. */
   readonly tags: Tags;
   /**
    * Whether `failover` may promote this endpoint's database. If not, a failover only switches the roles that

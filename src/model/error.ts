@@ -74,7 +74,9 @@ export interface ErrorFacts extends ReportedErrorFields {
   readonly attempts?: number;
   /** What kind of failure ended the last attempt. */
   readonly kind?: OutcomeKind | undefined;
+  /** How long to wait before another try, if that is known. */
   readonly retryAfterMs?: number | undefined;
+  /** The underlying error. */
   readonly cause?: unknown;
 }
 

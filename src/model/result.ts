@@ -72,7 +72,9 @@ export interface ValueFormat {
 
 /** A notice (warning) that the server sent with its answer. */
 export interface ServerWarning {
+  /** The SQLSTATE. */
   readonly code: string;
+  /** The server's text. */
   readonly message: string;
   /** The function in the server's source that sent it. Unlike the message, it is never translated. */
   readonly routine?: string;
@@ -80,6 +82,7 @@ export interface ServerWarning {
 
 /** A connection's answer, before holdfast adds the endpoint and the attempts. */
 export interface Answer<R = Row> {
+  /** The rows; empty for a command that returns none. */
   readonly rows: R[];
   /** The result's columns; empty for a command without columns. */
   readonly fields: readonly Field[];

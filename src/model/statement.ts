@@ -35,7 +35,9 @@ export type QueryType =
 
 /** The result of `classify`. */
 export interface Classification {
+  /** What the text does, which decides where it may run. */
   readonly intent: Intent;
+  /** The kind of statement, in the builder's terms. */
   readonly queryType: QueryType;
   /** The number of statements in the text, without empty ones. */
   readonly statements: number;

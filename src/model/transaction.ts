@@ -9,6 +9,7 @@ export type Isolation = "read committed" | "repeatable read" | "serializable";
 
 /** The terms that a transaction begins with. */
 export interface TransactionTerms {
+  /** Whether the server refuses writes in the transaction. */
   readonly readOnly: boolean;
   /** The isolation level; `undefined`: the database's default. */
   readonly isolation: Isolation | undefined;
@@ -21,7 +22,9 @@ export interface TransactionTerms {
 
 /** A statement of a batch, with placeholders in the dialect's own form and parameters in their order. */
 export interface BoundText {
+  /** The SQL text, with its placeholders. */
   readonly text: string;
+  /** A value for each placeholder. */
   readonly params: readonly unknown[];
 }
 

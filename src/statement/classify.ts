@@ -15,7 +15,7 @@ import { notUnderstood, type StatementFinding } from "./intent/verbs.ts";
 
 /** The options of `classify`. */
 export interface ClassifyOptions {
-  /** @default {"postgres"} */
+  /** The SQL dialect of the text. @default {"postgres"} */
   readonly dialect?: Dialect;
   /**
    * Your own functions that write, with or without their schema, in any case: `place_order`, `audit.note`. A

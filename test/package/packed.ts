@@ -103,7 +103,16 @@ interface Packed {
 
 /** A stage of its own: the build of the working tree may be in use by someone else. */
 async function packInto(stage: string): Promise<Packed> {
-  for (const file of ["package.json", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE"]) {
+  for (
+    const file of [
+      "package.json",
+      "README.md",
+      "CHANGELOG.md",
+      "CONTRIBUTING.md",
+      "SECURITY.md",
+      "LICENSE",
+    ]
+  ) {
     if (existsSync(join(ROOT, file))) copyFileSync(join(ROOT, file), join(stage, file));
   }
   for (const part of ["docs", "mod.ts", "src", "adapters", "test/README.md"]) {

@@ -6,7 +6,7 @@
 
 import { DurableObject, env } from "cloudflare:workers";
 import { desc } from "drizzle-orm";
-import { sessionPerRequest } from "holdfast";
+import { findHoldfastError, sessionPerRequest } from "holdfast";
 import { coordinator, durableObject } from "holdfast/cloudflare";
 import { drizzle } from "holdfast/drizzle";
 import { holdfastApp } from "holdfast/hono";
@@ -51,11 +51,13 @@ app.post("/notes", async (c) => {
   return c.json(note, 201);
 });
 
-app.onError((error, c) => {
-  if (error instanceof HTTPException) return error.getResponse();
-  // Log the cause and not Drizzle's own message, which contains the query's parameters.
-  console.error(error.name, error.cause instanceof Error ? error.cause.message : "");
-  // Not 503, which invites a retry: a write that failed may have been stored.
+app.onError((thrown, c) => {
+  if (thrown instanceof HTTPException) return thrown.getResponse();
+  const error = findHoldfastError(thrown);
+  // Drizzle's own message contains the query's parameters.
+  console.error(error ?? thrown);
+  // Each route makes one call, so `retryLater` means that the request wrote nothing.
+  if (error?.retryLater) return c.json({ error: "Try again later" }, 503);
   return c.json({ error: "The request failed" }, 500);
 });
 

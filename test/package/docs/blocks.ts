@@ -30,6 +30,11 @@ export function documents(): readonly string[] {
   return ["README.md", ...globSync("docs/*.md", { cwd: ROOT }).sort()];
 }
 
+/** The generated pages of the reference. Their examples are copies of those in the sources. */
+export function referencePages(): readonly string[] {
+  return globSync("docs/api/*.md", { cwd: ROOT }).sort();
+}
+
 /** The blocks of a document of the project. */
 export function blocksIn(file: string): readonly Block[] {
   return blocksOf(readFileSync(join(ROOT, file), "utf8"), file);

@@ -30,6 +30,7 @@ import {
   isPlatformFile,
   isWorker,
   needsFramework,
+  referencePages,
 } from "./blocks.ts";
 import { nameOf, NODE, pageOf, programOf, runExample, whyNoNode20 } from "./programs.ts";
 import { FILES, resetDatabase, startServers, whyNoPgvector } from "./servers.ts";
@@ -179,18 +180,31 @@ describe("README.md and docs/", () => {
   });
 
   test("README.md leads to every page", () => {
-    const [, ...pages] = documents();
-    expect(pages.filter((page) => !textOf("README.md").includes(`](${page}`))).toEqual([]);
+    const [, ...guides] = documents();
+    expect(guides.filter((page) => !textOf("README.md").includes(`](${page}`))).toEqual([]);
   });
 
-  test.each(documents())("%s links only to files and headings that exist", (file) => {
-    const dead = linksOf(file).filter(({ target, anchor }) =>
-      !exists(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor))
+  test("examples/README.md names every example", () => {
+    const folders = globSync("*/", { cwd: join(ROOT, "examples") });
+    expect(folders).toContain("next");
+    expect(folders.filter((name) => !textOf("examples/README.md").includes(`\`${name}\``))).toEqual(
+      [],
     );
-    expect(dead).toEqual([]);
   });
 
-  test.each(documents())("%s links only to files of the package", (file) => {
+  const pages = [...documents(), ...referencePages()];
+
+  test.each([...pages, "SECURITY.md", "examples/README.md"])(
+    "%s links only to files and headings that exist",
+    (file) => {
+      const dead = linksOf(file).filter(({ target, anchor }) =>
+        !exists(target) || (anchor !== undefined && !anchorsOf(target).includes(anchor))
+      );
+      expect(dead).toEqual([]);
+    },
+  );
+
+  test.each(pages)("%s links only to files of the package", (file) => {
     const packed = ["package.json", ...manifest.files];
     const targets = linksOf(file).map(({ target }) => target);
     expect(targets.filter((path) => !packed.some((glob) => matchesGlob(path, glob)))).toEqual([]);
@@ -204,7 +218,7 @@ describe("README.md and docs/", () => {
     exclude: ["**/node_modules"],
   });
 
-  test.each(documents())("%s names no TypeScript file of the repository", (file) => {
+  test.each(pages)("%s names no TypeScript file of the repository", (file) => {
     // Code blocks name the reader's own files, and HTML comments are for contributors.
     const prose = textOf(file).replaceAll(/^```[^]*?^```$|<!--[^]*?-->/gm, "");
     const named = prose.match(/\w[\w./-]*\.tsx?\b/g) ?? [];

@@ -3,18 +3,20 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import { createHoldfast, OptionError } from "../../../mod.ts";
-import { ROOT } from "../../../scripts/step.ts";
+import { ROOT, run } from "../../../scripts/step.ts";
+import { entries } from "../../../scripts/api.ts";
 import { Holdfast } from "../../../src/holdfast.ts";
 import { ReservedConnection } from "../../../src/reserved.ts";
 import { Session } from "../../../src/session.ts";
 import { Transaction } from "../../../src/transaction.ts";
+import { referencePages } from "./blocks.ts";
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
-const api = read("docs/api.md");
+const api = read("docs/api/holdfast.md");
 
 const UNKNOWN: object = { noSuchOption: true };
 
-describe("docs/api.md", () => {
+describe("docs/api/holdfast.md", () => {
   test.each([
     { variable: "db", type: Holdfast },
     { variable: "session", type: Session },
@@ -24,7 +26,7 @@ describe("docs/api.md", () => {
     const names = Object.getOwnPropertyNames(type.prototype).filter((name) =>
       name !== "constructor" && !name.startsWith("~")
     );
-    const headings = api.match(new RegExp(`(?<=^### ${variable}\\.)\\w+$`, "gm"));
+    const headings = api.match(new RegExp(`(?<=^#### ${variable}\\.)\\w+$`, "gm"));
     expect(headings?.toSorted()).toEqual(names.toSorted());
   });
 
@@ -42,7 +44,7 @@ describe("docs/api.md", () => {
     expect(error).toBeInstanceOf(OptionError);
     const accepted = (error as OptionError).problems
       .flatMap(({ allowed }) => allowed.replace("one of ", "").split(", "));
-    const section = api.split("\n### ").find((text) => text.startsWith(`db.${method}\n`));
+    const section = api.split("\n#### ").find((text) => text.startsWith(`db.${method}\n`));
     const listed = section?.match(/(?<=^- Options:)[^-]+/m)?.[0].match(/\w+/g);
     expect(listed?.toSorted()).toEqual(accepted.toSorted());
   });
@@ -52,12 +54,59 @@ describe("docs/api.md", () => {
   });
 });
 
-describe.each(["docs/api.md", "docs/options.md"])("%s", (file) => {
-  const [, generated = ""] = read(file).split("The rest of this page is generated");
+/** `deno doc` finds the names here, so that a name which the generator overlooks fails the test. */
+test.each(Object.entries(entries()))(
+  "the reference has every name of %s, with its members",
+  async (entry, file) => {
+    const title = `# Reference of \`holdfast${entry.slice(1)}\``;
+    const text = referencePages().map(read).filter((page) => page.includes(title)).join("\n");
+    const sections = text.split(/^### /m);
+    const alsoExported = text.match(/\*\*Also exported:[^]*?\n(?:\n|$)/)?.[0] ?? "";
+    const { nodes } = JSON.parse((await run("deno", ["doc", "--json", file])).stdout);
+    const [{ symbols }] = Object.values<any>(nodes);
+    const isOwn = ({ location }: any): boolean => !location.filename.includes("node_modules");
+    const isPublic = ({ name, jsDoc, isOverride }: any): boolean =>
+      !(isOverride && name === "name") &&
+      !/^(?:#|\[)/.test(name) && !jsDoc?.tags?.some(({ kind }: any) => kind === "internal");
+
+    const absent = symbols.flatMap(({ name, declarations }: any) => {
+      if (!declarations.some(isOwn) || alsoExported.includes(`\`${name}\``)) return [];
+      const section = sections.find((one) => one.split(/\s/, 1)[0] === name);
+      if (section === undefined) return [name];
+      const described = section.includes("See [its options]") ? read("docs/options.md") : section;
+      return declarations.flatMap(({ def }: any) => [...def.properties ?? [], ...def.methods ?? []])
+        .filter((member: any) =>
+          isPublic(member) &&
+          !new RegExp(`[\`."]${RegExp.escape(member.name)}[?"\`\\n]`).test(described)
+        )
+        .map((member: any) => `${name}.${member.name}`);
+    });
+    expect(symbols).not.toEqual([]);
+    expect(absent).toEqual([]);
+  },
+);
+
+test.each(["docs/options.md", ...referencePages()])(
+  "%s has no unrendered tag or private source",
+  (file) => {
+    expect(read(file).match(/availability\sguide|the guide's|@(?:link|default|range|module)/gi))
+      .toBeNull();
+  },
+);
+
+describe.each([
+  "options",
+  "api/holdfast",
+  "api/holdfast-errors",
+  "api/holdfast-monitoring",
+  "api/postgres",
+])("docs/%s.md", (page) => {
+  const generated = read(`docs/${page}.md`).split("The rest of this page is generated").at(-1) ??
+    "";
 
   test("has a description in every table row, except for discriminants", () => {
     const tables = generated.match(/(?:^\|.*\n)+/gm) ?? [];
-    expect(tables.length).toBeGreaterThan(10);
+    expect(tables).not.toEqual([]);
     const undescribed = tables.flatMap((table) => {
       const [head = "", , ...rows] = table.trimEnd().split("\n");
       // The generator omits a column that is empty in every row.
@@ -65,9 +114,5 @@ describe.each(["docs/api.md", "docs/options.md"])("%s", (file) => {
       return rows.filter((row) => !hasColumn || /\| +\|$/.test(row));
     });
     expect(undescribed.filter((row) => !/^\| `\w+` \| `"\w+"` \|/.test(row))).toEqual([]);
-  });
-
-  test("refers to no source file, and has no unrendered tag", () => {
-    expect(generated.match(/\w+\.ts\b|availability\sguide|@(?:link|default|range)/g)).toBeNull();
   });
 });

@@ -39,11 +39,12 @@ export function shell(
   script: string,
   cwd: string,
   env: Environment = {},
+  input: "ignore" | "pipe" = "ignore",
 ): Running & AsyncDisposable {
   const child = spawn("bash", ["-e", "-o", "pipefail", "-c", script], {
     cwd,
     env: { ...process.env, ...OFFLINE, ...env },
-    stdio: ["ignore", "pipe", "pipe"],
+    stdio: [input, "pipe", "pipe"],
   });
   const running = follow(child);
   return {

@@ -16,7 +16,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "docs/move-over.md": ["holdfast/pg"],
   "docs/pg.md": ["holdfast/pg"],
   "docs/types.md": ["holdfast/pg"],
-  "docs/use-with.md": ["holdfast/pg"],
+  // Auth.js calls its adapter from places that no wrapper surrounds.
+  "docs/use-with.md": ["holdfast/pg", ".session("],
 };
 
 function otherWaysIn(code: string): string[] {
@@ -24,7 +25,7 @@ function otherWaysIn(code: string): string[] {
 }
 
 test("the guides' code uses another way only where it has to", () => {
-  const blocks = documents().filter((page) => page !== "docs/api.md").flatMap(blocksIn);
+  const blocks = documents().flatMap(blocksIn);
   const found = blocks.flatMap((block) =>
     otherWaysIn(block.text).filter((way) => !EXCEPTIONS[pageOf(block)]?.includes(way))
       .map((way) => `${block.where}: ${way}`)

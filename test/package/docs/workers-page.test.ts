@@ -20,6 +20,7 @@ const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const PAGE = "docs/workers.md";
+const SIZES = "docs/runtimes.md";
 /** How far the stated size may be from the true one. */
 const SIZE_TOLERANCE_RATIO = 0.1;
 
@@ -42,6 +43,12 @@ const SUPPORT_FILES = {
         POOL: DurableObjectNamespace<import("../pool/worker").HoldfastPool>;
       }
     }`,
+  "events.json": JSON.stringify({
+    name: "events",
+    compatibility_date: COMPATIBILITY_DATE,
+    compatibility_flags: ["nodejs_compat"],
+    vars: { DATABASE_URL: "postgres://app:secret@db-a/shop" },
+  }),
   "workflow.json": JSON.stringify({
     name: "reminders",
     main: "src/workflow.js",
@@ -157,12 +164,12 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
 
   test("wrangler builds the application without a warning, at the stated size", () => {
     expect(built).not.toContain("WARNING");
-    const page = readFileSync(join(ROOT, PAGE), "utf8").replaceAll("\n", " ");
+    const page = readFileSync(join(ROOT, SIZES), "utf8").replaceAll("\n", " ");
     const stated = /\*\*(\d+) KiB, or (\d+) KiB with gzip\*\*/.exec(page);
     const measured = /Total Upload: ([\d.]+) KiB \/ gzip: ([\d.]+) KiB/.exec(built);
     for (const at of [1, 2]) {
       const off = Math.abs(Number(stated?.[at]) / Number(measured?.[at]) - 1);
-      expect(off, `${PAGE} says ${stated?.[0]}; wrangler says ${measured?.[0]}`)
+      expect(off, `${SIZES} says ${stated?.[0]}; wrangler says ${measured?.[0]}`)
         .toBeLessThanOrEqual(SIZE_TOLERANCE_RATIO);
     }
   });
@@ -243,6 +250,41 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
     await place.scheduled("*/5 * * * *");
     expect(place.takeLogs()).toEqual([]);
   });
+
+  test(
+    "server-sent events pass notifications on, outlast a lost connection, and end with the visitor",
+    async () => {
+      const port = await freePort();
+      const line =
+        `wrangler dev src/events.ts --config events.json --port ${port} --inspector-port 0`;
+      await using server = shell(line, project.folder);
+      const response = await responseOf(server, `http://localhost:${port}`);
+      expect(response.headers.get("content-type")).toBe("text/event-stream");
+      const events = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      const next = async (): Promise<string | undefined> => {
+        const { value } = await events.read();
+        return value === ":\n\n" ? await next() : value;
+      };
+      const listeners = "from pg_stat_activity where query ilike 'listen%'";
+
+      expect(await next()).toBe("event: refresh\ndata:\n\n");
+      await cluster.primary.query("select pg_notify('notes', $1)", ["one\n\ndata: two"]);
+      expect(await next()).toBe('data: "one\\n\\ndata: two"\n\n');
+      expect(await cluster.primary.query(`select pg_terminate_backend(pid) ${listeners}`))
+        .toHaveLength(1);
+      expect(await next()).toBe("event: refresh\ndata:\n\n");
+
+      const [listener] = await cluster.primary.query(`select pid ${listeners}`);
+      await events.cancel();
+      const isOpen = () =>
+        cluster.primary.query("select from pg_stat_activity where pid = $1", [listener?.["pid"]]);
+      await until(async () => (await isOpen()).length === 0, {
+        what: "the connection to close",
+        timeoutMs: 50_000,
+      });
+    },
+    120_000,
+  );
 
   describe("the excerpts", () => {
     let place: Workerd;

@@ -99,7 +99,7 @@ describe.skipIf(missing)(`a copy of ${missing ?? ""}`, { timeout: 300_000 }, () 
     expect(output).toBe('[{"count":"1"}][{"count":"1"}]');
   });
 
-  test("hono-drizzle shows a visitor's write and the dashboard, and reads without the primary", async () => {
+  test("hono-drizzle shows a visitor's write and the dashboard, and without the primary reads and answers a write with 503", async () => {
     await using cluster = await startCluster({ replicas: 1, user: "app", database: "shop" });
     const { url, output } = await follow("examples/hono-drizzle", cluster);
     const get = (path: string, token: string): Promise<Response> =>
@@ -118,5 +118,9 @@ describe.skipIf(missing)(`a copy of ${missing ?? ""}`, { timeout: 300_000 }, () 
     await cluster.waitCaughtUp();
     await cluster.primary.kill();
     expect(await notes()).toMatchObject([{ text: "buy rope" }]);
+    const headers = { authorization: `Bearer ${API_TOKEN}` };
+    expect((await fetch(`${url}/notes`, { method: "POST", headers, body: "more" })).status).toBe(
+      503,
+    );
   });
 });

@@ -12,6 +12,7 @@ export const IN_CI: Readonly<Record<string, string>> = {
   "npm run test:all": ".ci/run",
   "npm run demo -- --serve": "test/package/examples/serve.test.ts",
   "npm run test:hosted": "test/system/hosted/postgres.test.ts",
+  "npm run cluster": "test/package/docs/rehearsal.test.ts",
   "npm run dev": "test/system/workerd/wrangler.test.ts",
 };
 

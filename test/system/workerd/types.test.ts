@@ -1,11 +1,11 @@
 /** What users write fits the types that `wrangler types` generates for them. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../../scripts/step.ts";
-import { blocksIn, blocksOf, isWorker } from "../../package/docs/blocks.ts";
+import { blocksIn, isWorker, referencePages } from "../../package/docs/blocks.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const WORKER = `
@@ -133,16 +133,10 @@ describe("holdfast/cloudflare with wrangler's generated types", () => {
     expect([code, stdout]).toEqual([0, ""]);
   });
 
-  const entry = readFileSync(join(ROOT, "adapters/integrations/cloudflare/mod.ts"), "utf8");
-  const [own] = blocksOf(
-    entry.replaceAll(/^ *\* ?/gm, ""),
-    "adapters/integrations/cloudflare/mod.ts",
-  );
   // The files of docs/workers.md import each other: test/package/docs/workers-page.test.ts checks them together.
-  const pages = ["docs/sharing.md", "docs/http-api.md", "docs/api.md"];
-  const told = pages.flatMap((page) => blocksIn(page).filter(isWorker));
-  const examples = [...(own === undefined ? [] : [own]), ...told];
-  if (examples.length < 3) throw new Error("The entry and each of the pages have a Worker");
+  const pages = ["docs/sharing.md", "docs/http-api.md", ...referencePages()];
+  const examples = pages.flatMap((page) => blocksIn(page).filter(isWorker));
+  if (examples.length < 3) throw new Error("Both pages and the reference have a Worker");
 
   test.each(examples.map((one) => [one.where, one] as const))(
     "the Worker at %s type-checks",

@@ -13,6 +13,7 @@ if (missing) console.error(missing);
 
 interface Run {
   said: string;
+  readonly type: (line: string) => void;
   readonly stop: () => void;
   readonly ended: Promise<number | null>;
 }
@@ -26,10 +27,11 @@ function run(...args: string[]): Run {
       WRANGLER_HIDE_BANNER: "true",
       CLOUDFLARE_CF_FETCH_ENABLED: "false",
     },
-    stdio: ["ignore", "pipe", "pipe"],
+    stdio: ["pipe", "pipe", "pipe"],
   });
   const running: Run = {
     said: "",
+    type: (line) => child.stdin.write(`${line}\n`),
     stop: () => child.kill("SIGINT"),
     ended: new Promise((resolve) => child.once("close", resolve)),
   };
@@ -76,43 +78,59 @@ describe("wrangler.toml", () => {
     }
   });
 
-  test.skipIf(missing)(`npm run dev serves orders, stats and the dashboard ${missing ?? ""}`, {
-    timeout: 120_000,
-  }, async () => {
-    const dev = run("scripts/dev.ts");
-    try {
-      const [, url = "", token = ""] = await until(() => {
-        return /(http:\S+)\/health[^]*token (\w+)[^]*Ctrl-C/.exec(dev.said) ?? undefined;
-      }, { what: "the Worker's address", timeoutMs: 45_000, detail: () => dev.said });
-      const ask = async (path: string, given: string): Promise<Response> => {
-        const headers = { authorization: `Bearer ${given}`, connection: "close" };
-        return await fetch(`${url}${path}`, { headers });
-      };
-      expect((await ask("/stats", "wrong")).status).toBe(401);
-      expect((await ask("/elsewhere", token)).status).toBe(404);
-      const health = await ask("/health", token);
-      expect([health.status, await health.json()]).toMatchObject([200, { status: "ok" }]);
-      await journey((path, init) => {
-        const headers = new Headers(init?.headers);
-        headers.set("connection", "close");
-        return fetch(`${url}${path}`, { ...init, headers });
-      }, token);
-      const stats = await (await ask("/stats", token)).text();
-      expect(JSON.parse(stats)).toMatchObject({
-        isolate: { endpoints: [{ id: "db1" }, { id: "db2" }, { id: "db3" }] },
-        shared: { v: 1 },
-      });
-      expect(stats).not.toContain("postgres://");
-      const page = await ask("/db", "");
-      expect([page.status, await page.text()]).toEqual([200, expect.stringContaining("</html>")]);
-      expect(await (await ask("/db/whoami", token)).json()).toMatchObject({ scopes: ["stats"] });
-      const events = await ask("/db/events?stats=1000", token);
-      expect(events.status).toBe(200);
-      const heard = await readUntil(events, /event: stats\n[^]*event: stats\n/);
-      expect(heard).toContain('"id":"db1"');
-    } finally {
-      dev.stop();
-      await dev.ended;
-    }
-  });
+  test.skipIf(missing)(
+    `npm run dev serves orders, stats and the dashboard, and takes commands ${missing ?? ""}`,
+    {
+      timeout: 120_000,
+    },
+    async () => {
+      const dev = run("scripts/dev.ts");
+      try {
+        const [, url = "", token = ""] = await until(() => {
+          return /(http:\S+)\/health[^]*token (\w+)[^]*Ctrl-C/.exec(dev.said) ?? undefined;
+        }, { what: "the Worker's address", timeoutMs: 45_000, detail: () => dev.said });
+        const ask = async (path: string, given: string): Promise<Response> => {
+          const headers = { authorization: `Bearer ${given}`, connection: "close" };
+          return await fetch(`${url}${path}`, { headers });
+        };
+        expect((await ask("/stats", "wrong")).status).toBe(401);
+        expect((await ask("/elsewhere", token)).status).toBe(404);
+        const health = await ask("/health", token);
+        expect([health.status, await health.json()]).toMatchObject([200, { status: "ok" }]);
+        await journey((path, init) => {
+          const headers = new Headers(init?.headers);
+          headers.set("connection", "close");
+          return fetch(`${url}${path}`, { ...init, headers });
+        }, token);
+        const stats = await (await ask("/stats", token)).text();
+        expect(JSON.parse(stats)).toMatchObject({
+          isolate: { endpoints: [{ id: "db1" }, { id: "db2" }, { id: "db3" }] },
+          shared: { v: 1 },
+        });
+        expect(stats).not.toContain("postgres://");
+        const page = await ask("/db", "");
+        expect([page.status, await page.text()]).toEqual([200, expect.stringContaining("</html>")]);
+        expect(await (await ask("/db/whoami", token)).json()).toMatchObject({ scopes: ["stats"] });
+        const events = await ask("/db/events?stats=1000", token);
+        expect(events.status).toBe(200);
+        const heard = await readUntil(events, /event: stats\n[^]*event: stats\n/);
+        expect(heard).toContain('"id":"db1"');
+
+        dev.type("kill primary");
+        dev.type("promote db3");
+        await expect.poll(() => dev.said, { timeout: 30_000 }).toContain(
+          "db2  running  replica of db3",
+        );
+        await expect.poll(async () => await (await ask("/db/stats", token)).json(), {
+          timeout: 45_000,
+        })
+          .toMatchObject({ primary: "db3" });
+        dev.type("quit");
+        expect(await dev.ended).toBe(0);
+      } finally {
+        dev.stop();
+        await dev.ended;
+      }
+    },
+  );
 });

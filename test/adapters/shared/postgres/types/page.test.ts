@@ -130,7 +130,7 @@ describe.skipIf(missing)(`docs/types.md ${missing ?? ""}`, () => {
 
   async function differenceEntries(): Promise<readonly DifferenceEntry[]> {
     const entries: DifferenceEntry[] = [];
-    for (const { what, because, example } of DIFFERENCES) {
+    for (const { what, example } of DIFFERENCES) {
       const [name, column] = example;
       await cluster.primary.query(
         `drop table if exists example; create table example (x ${column})`,
@@ -148,7 +148,7 @@ describe.skipIf(missing)(`docs/types.md ${missing ?? ""}`, () => {
           .then(({ rows: [row] }) => row as unknown as Outcome, refused) ?? "refused",
       ];
       await driver.end({ timeout: 0 });
-      entries.push({ what, because, example, outcomes });
+      entries.push({ what, example, outcomes });
     }
     return entries;
   }

@@ -18,7 +18,7 @@ export interface ValueEntry {
 }
 
 /** An example of a difference on purpose. */
-export interface DifferenceEntry extends Pick<Difference, "what" | "because" | "example"> {
+export interface DifferenceEntry extends Pick<Difference, "what" | "example"> {
   readonly outcomes: readonly Outcome[];
 }
 
@@ -120,13 +120,12 @@ A parameter is written as \`postgres\` writes it, except for these:
 
 ${
     table(
-      ["What", "For example", "into", "`postgres` stores", "holdfast stores", "Because"],
-      differences.map(({ what, because, example: [value, column], outcomes }) => [
+      ["What", "For example", "into", "`postgres` stores", "holdfast stores"],
+      differences.map(({ what, example: [value, column], outcomes }) => [
         what,
         `\`${value}\``,
         `\`${column}\``,
         ...outcomes.map(storedValue),
-        because,
       ]),
     )
   }

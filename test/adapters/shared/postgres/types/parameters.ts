@@ -53,7 +53,6 @@ export type Outcome = { readonly stored: string | null } | "refused";
 /** Where the two differ on purpose. */
 export interface Difference {
   readonly what: string;
-  readonly because: string;
   /** A pair of `VALUES` and `COLUMNS` that shows it. */
   readonly example: readonly [value: string, column: string];
   readonly holds: (value: unknown, column: string) => boolean;
@@ -66,59 +65,58 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 export const DIFFERENCES: readonly Difference[] = [
   {
     what: "Bytes for a text",
-    because: "they are read as UTF-8; invalid bytes are refused",
+    // Because they are read as UTF-8; invalid bytes are refused.
     example: ['Buffer.from("7")', "text"],
     holds: (value, column) =>
       (value instanceof Uint8Array || value instanceof ArrayBuffer) && column !== "bytea",
   },
   {
     what: "Something else than a boolean for a `bool`",
-    because: "PostgreSQL knows what it means, or refuses it",
+    // Because PostgreSQL knows what it means, or refuses it.
     example: ['"x"', "bool"],
     holds: (value, column) => column.startsWith("bool") && typeof value !== "boolean",
   },
   {
     what: "A text for a date or a time",
-    because: "the server reads it, not `new Date()`",
+    // Because the server reads it, not `new Date()`.
     example: ['"7"', "date"],
     holds: (value, column) => typeof value === "string" && /^(?:date|timestamp)/.test(column),
   },
   {
     what: "A whole number beyond 64 bits",
-    because: "a `numeric` holds it",
+    // Because a `numeric` holds it.
     example: ["2n ** 64n", "numeric"],
     holds: (value) => typeof value === "bigint" && BigInt.asIntN(64, value) !== value,
   },
   {
     what: "An object for a text",
-    because: "JSON loses nothing",
+    // Because JSON loses nothing.
     example: ["{ a: 1 }", "text"],
     holds: (value, column) =>
       isObject(value) && !Array.isArray(value) && !isArray(column) && !column.startsWith("json"),
   },
   {
     what: "An array for a text",
-    because: "PostgreSQL's own way to write one can be cast back (`::int[]`)",
+    // Because PostgreSQL's own way to write one can be cast back (`::int[]`).
     example: ["[1, 2]", "text"],
     holds: (value, column) => Array.isArray(value) && isText(column),
   },
   {
     what: "An array for one value",
-    because:
-      "joined with commas it would be another value; for points and the like that is how they are written",
+    // Because joined with commas it would be another value; for points and the like that is how they are written.
     example: ["[1, null]", "interval"],
     holds: (value, column) =>
       Array.isArray(value) && !isArray(column) && column !== "point" && column !== "box",
   },
   {
     what: "An array for a domain over arrays",
-    because: "a domain takes the values of its base type",
+    // Because a domain takes the values of its base type.
     example: ["[1, 2]", "scores"],
     holds: (value, column) => Array.isArray(value) && column === "scores",
   },
   {
     what: "An array that begins with a boolean, a date, a bigint or bytes",
-    because: "postgres.js takes the whole for its first element",
+    // Because postgres.js takes the whole for its first element.
     example: ["[7n]", "numeric[]"],
     holds: (value) =>
       Array.isArray(value) && isObject(Object(value[0])) &&

@@ -1,0 +1,87 @@
+/** `npm run cluster`: its refusals, and the ways to end it. `docs/rehearsal.test.ts` plays its usual commands. */
+
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import pg from "pg";
+import { describe, expect, test } from "vitest";
+import { ROOT } from "../../scripts/step.ts";
+import { follow, type Running, whyNoTerminal } from "../adapters/apps/command/process.ts";
+import { whyNoCluster } from "../support/cluster/mod.ts";
+import { alive, commandOf, tree } from "../support/cluster/processes.ts";
+
+const MAIN = join(ROOT, "scripts/cluster/main.ts");
+const POLL = { timeout: 30_000 };
+
+async function started(command = process.execPath, args = [MAIN]): Promise<Running> {
+  const running = follow(spawn(command, args));
+  await expect.poll(() => running.stdout(), POLL).toMatch(/db2 +running/);
+  return running;
+}
+
+describe.skipIf(whyNoCluster())("npm run cluster", () => {
+  test("refuses what a server's state does not allow, and goes on", async () => {
+    const dialogue = [
+      ["crash", 'There is no command "crash"'],
+      ["kill", "Name the server"],
+      ["kill db9", "The servers are db1 (primary), db2 (replica)"],
+      ["thaw replica", "db2 is not frozen"],
+      ["promote primary", "db1 is not a replica"],
+      ["rejoin", "There is no old primary"],
+      ["rejoin db1", "db1 is the primary"],
+      ["sql selec", "syntax error"],
+      ["sql select 1; select current_user", '{"current_user":"app"}'],
+      ["freeze primary", "db1  frozen   primary"],
+      ["sql select 1", "thaw db1"],
+      ["promote", "db1  frozen   old primary"],
+      ["kill primary", "db2  down     primary"],
+      ["rejoin", "restart db2"],
+      ["restart primary", "db2  running  primary"],
+      ["rejoin", "db1  running  replica of db2"],
+    ];
+    const { child, ended, stdout } = await started();
+    for (const [line, answer] of dialogue) {
+      const { length } = stdout();
+      child.stdin?.write(`${line}\n`);
+      await expect.poll(() => stdout().slice(length), POLL).toContain(answer);
+    }
+    child.stdin?.end();
+    expect(await ended).toMatchObject({ code: 0, stderr: "" });
+  });
+
+  test("lets nobody in without the password", async () => {
+    const { child, ended, stdout } = await started();
+    const url = new URL(/DATABASE_URL=(.*)/.exec(stdout())?.[1] ?? "");
+    url.password = "wrong";
+    await expect(new pg.Client(url.href).connect()).rejects.toMatchObject({ code: "28P01" });
+    child.stdin?.end();
+    await ended;
+  });
+
+  async function expectNothingLeft(running: Running, end: () => void): Promise<void> {
+    running.child.stdin?.write("freeze replica\n");
+    await expect.poll(() => running.stdout(), POLL).toMatch(/db2 +frozen/);
+    const processes = tree(running.child.pid!);
+    const data = processes.flatMap((pid) => / -D (\S+)/.exec(commandOf(pid))?.[1] ?? []);
+    expect(data).toHaveLength(2);
+    end();
+    expect((await running.ended).code).toBe(0);
+    expect(processes.filter(alive)).toEqual([]);
+    expect(existsSync(dirname(dirname(data[0]!)))).toBe(false);
+  }
+
+  test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("leaves nothing after %s", async (signal) => {
+    const running = await started();
+    await expectNothingLeft(running, () => running.child.kill(signal));
+  });
+
+  test.skipIf(whyNoTerminal()).each([["Ctrl-C", "\x03"], ["Ctrl-D", "\x04"], ["quit", "quit\n"]])(
+    "leaves nothing after %s in a terminal",
+    async (_, keys) => {
+      const args = ["-qec", `exec '${process.execPath}' '${MAIN}'`, "/dev/null"];
+      const running = await started("script", args);
+      await expectNothingLeft(running, () => running.child.stdin?.write(keys));
+    },
+  );
+});
