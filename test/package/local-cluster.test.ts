@@ -40,26 +40,29 @@ describe.skipIf(whyNoCluster())("npm run cluster", () => {
       ["restart primary", "db2  running  primary"],
       ["rejoin", "db1  running  replica of db2"],
     ];
-    const { child, ended, stdout } = await started();
+    const running = await started();
+    const { child, ended } = running;
     for (const [line, answer] of dialogue) {
-      const { length } = stdout();
+      const { length } = running.stdout();
       child.stdin?.write(`${line}\n`);
-      await expect.poll(() => stdout().slice(length), POLL).toContain(answer);
+      await expect.poll(() => running.stdout().slice(length), POLL).toContain(answer);
     }
     child.stdin?.end();
     expect(await ended).toMatchObject({ code: 0, stderr: "" });
   });
 
   test("lets nobody in without the password", async () => {
-    const { child, ended, stdout } = await started();
-    const url = new URL(/DATABASE_URL=(.*)/.exec(stdout())?.[1] ?? "");
+    const running = await started();
+    const { child, ended } = running;
+    const url = new URL(/DATABASE_URL=(.*)/.exec(running.stdout())?.[1] ?? "");
     url.password = "wrong";
     await expect(new pg.Client(url.href).connect()).rejects.toMatchObject({ code: "28P01" });
     child.stdin?.end();
     await ended;
   });
 
-  async function expectNothingLeft(running: Running, end: () => void): Promise<void> {
+  /** Ends it beside a frozen server, and returns the processes and folders that remain. */
+  async function leftovers(running: Running, end: () => void): Promise<unknown[]> {
     running.child.stdin?.write("freeze replica\n");
     await expect.poll(() => running.stdout(), POLL).toMatch(/db2 +frozen/);
     const processes = tree(running.child.pid!);
@@ -67,13 +70,15 @@ describe.skipIf(whyNoCluster())("npm run cluster", () => {
     expect(data).toHaveLength(2);
     end();
     expect((await running.ended).code).toBe(0);
-    expect(processes.filter(alive)).toEqual([]);
-    expect(existsSync(dirname(dirname(data[0]!)))).toBe(false);
+    return [
+      ...processes.filter(alive),
+      ...data.map((path) => dirname(dirname(path))).filter(existsSync),
+    ];
   }
 
   test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("leaves nothing after %s", async (signal) => {
     const running = await started();
-    await expectNothingLeft(running, () => running.child.kill(signal));
+    expect(await leftovers(running, () => running.child.kill(signal))).toEqual([]);
   });
 
   test.skipIf(whyNoTerminal()).each([["Ctrl-C", "\x03"], ["Ctrl-D", "\x04"], ["quit", "quit\n"]])(
@@ -81,7 +86,7 @@ describe.skipIf(whyNoCluster())("npm run cluster", () => {
     async (_, keys) => {
       const args = ["-qec", `exec '${process.execPath}' '${MAIN}'`, "/dev/null"];
       const running = await started("script", args);
-      await expectNothingLeft(running, () => running.child.stdin?.write(keys));
+      expect(await leftovers(running, () => running.child.stdin?.write(keys))).toEqual([]);
     },
   );
 });

@@ -54,7 +54,33 @@ describe("docs/api/holdfast.md", () => {
   });
 });
 
-/** `deno doc` finds the names here, so that a name which the generator overlooks fails the test. */
+interface DocMember {
+  name: string;
+  isOverride?: boolean;
+  jsDoc?: { tags?: { kind: string }[] };
+}
+interface DocSymbol {
+  name: string;
+  declarations: {
+    location: { filename: string };
+    def: { properties?: DocMember[]; methods?: DocMember[] };
+  }[];
+}
+
+/** The entry point's own exports according to `deno doc`, so that a name which the generator overlooks fails the test. */
+async function symbolsOf(file: string): Promise<DocSymbol[]> {
+  const { nodes } = JSON.parse((await run("deno", ["doc", "--json", file])).stdout);
+  return Object.values<{ symbols: DocSymbol[] }>(nodes).flatMap(({ symbols }) => symbols)
+    .filter(({ declarations }) =>
+      declarations.some(({ location }) => !location.filename.includes("node_modules"))
+    );
+}
+
+function isPublic({ name, jsDoc, isOverride }: DocMember): boolean {
+  if (isOverride && name === "name") return false;
+  return !/^[#[]/.test(name) && !jsDoc?.tags?.some(({ kind }) => kind === "internal");
+}
+
 test.each(Object.entries(entries()))(
   "the reference has every name of %s, with its members",
   async (entry, file) => {
@@ -62,24 +88,19 @@ test.each(Object.entries(entries()))(
     const text = referencePages().map(read).filter((page) => page.includes(title)).join("\n");
     const sections = text.split(/^### /m);
     const alsoExported = text.match(/\*\*Also exported:[^]*?\n(?:\n|$)/)?.[0] ?? "";
-    const { nodes } = JSON.parse((await run("deno", ["doc", "--json", file])).stdout);
-    const [{ symbols }] = Object.values<any>(nodes);
-    const isOwn = ({ location }: any): boolean => !location.filename.includes("node_modules");
-    const isPublic = ({ name, jsDoc, isOverride }: any): boolean =>
-      !(isOverride && name === "name") &&
-      !/^(?:#|\[)/.test(name) && !jsDoc?.tags?.some(({ kind }: any) => kind === "internal");
+    const symbols = await symbolsOf(file);
 
-    const absent = symbols.flatMap(({ name, declarations }: any) => {
-      if (!declarations.some(isOwn) || alsoExported.includes(`\`${name}\``)) return [];
+    const absent = symbols.flatMap(({ name, declarations }) => {
+      if (alsoExported.includes(`\`${name}\``)) return [];
       const section = sections.find((one) => one.split(/\s/, 1)[0] === name);
       if (section === undefined) return [name];
       const described = section.includes("See [its options]") ? read("docs/options.md") : section;
-      return declarations.flatMap(({ def }: any) => [...def.properties ?? [], ...def.methods ?? []])
-        .filter((member: any) =>
-          isPublic(member) &&
-          !new RegExp(`[\`."]${RegExp.escape(member.name)}[?"\`\\n]`).test(described)
-        )
-        .map((member: any) => `${name}.${member.name}`);
+      // The last part of each table row's name and of each member's heading.
+      const listed =
+        described.match(/(?<=^\| `"?(?:\w+\.)*|^#### [\w.]+\.)[\w$ ]+(?="?\??`|$)/gm) ?? [""];
+      return declarations.flatMap(({ def }) => [...def.properties ?? [], ...def.methods ?? []])
+        .filter((member) => isPublic(member) && !listed.includes(member.name))
+        .map((member) => `${name}.${member.name}`);
     });
     expect(symbols).not.toEqual([]);
     expect(absent).toEqual([]);
