@@ -59,6 +59,8 @@ async function main(): Promise<void> {
   console.log("Building a primary and two streaming replicas …");
   await using cluster = await LocalCluster.start(2);
   await cluster.sql(readFileSync(join(ROOT, "examples/orders.sql"), "utf8"));
+  // The example's own items run out after two orders.
+  await cluster.sql("insert into stock values ('nail', 1000000)");
   const folder = mkdtempSync(join(tmpdir(), "holdfast-dev-"));
   const token = randomBytes(16).toString("hex");
   const secrets = join(folder, "secrets.env");
@@ -75,10 +77,12 @@ async function main(): Promise<void> {
   ], {
     cwd: ROOT,
     env: { ...process.env, ...QUIET },
-    stdio: ["ignore", "inherit", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
     // A separate process group, so that Ctrl-C reaches only this script, which then shuts down in order.
     detached: true,
   });
+  wrangler.stdout.pipe(process.stdout);
+  wrangler.stderr.pipe(process.stderr);
   const ended = new Promise<void>((resolve) => {
     wrangler.once("exit", () => {
       // An exit that was not requested is a failure. Wrangler has already printed the reason.
@@ -96,10 +100,10 @@ async function main(): Promise<void> {
       console.log(`\n  The dashboard:  ${url}/db#token=${token}`);
       console.log(`\n  ${url}/health\n  ${url}/stats\n  token ${token}\n`);
       console.log(`  curl -H "authorization: Bearer ${token}" ${url}/health`);
-      const order = `'{ "key": "1", "item": "rope" }'`;
+      const order = `'{ "key": "'$RANDOM'", "item": "nail" }'`;
       console.log(`  curl -H "authorization: Bearer ${token}" -d ${order} ${url}/orders\n`);
       console.log(`DATABASE_URLS="${urls}"\n`);
-      await takeCommands(cluster, stopped);
+      await takeCommands(cluster, stopped, [wrangler.stdout, wrangler.stderr]);
       // Without an input, as in the background, the Worker keeps running.
       if (!stopped.signal.aborted) await once(stopped.signal, "abort");
     }

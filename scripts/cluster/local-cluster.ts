@@ -85,10 +85,14 @@ export class LocalCluster implements AsyncDisposable {
     await node.start();
   }
 
-  /** The old primary is left as it is. The replicas that run follow the new one. */
+  /** The old primary, which is down or frozen, is left as it is. The replicas that run follow the new one. */
   async promote(node: ClusterNode): Promise<void> {
     if (!this.#upstreams.has(node)) throw new Error(`${node.name} is not a replica.`);
     requireRunning(node);
+    if (stateOf(this.#primary) === "running") {
+      const { name } = this.#primary;
+      throw new Error(`${name} still takes writes, which would be lost. First type: kill ${name}`);
+    }
     await node.promote();
     this.#upstreams.delete(node);
     this.#primary = node;

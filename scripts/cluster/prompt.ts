@@ -5,7 +5,8 @@
  */
 
 import process from "node:process";
-import { createInterface } from "node:readline";
+import { clearLine, createInterface, cursorTo } from "node:readline";
+import type { Readable } from "node:stream";
 import type { LocalCluster } from "./local-cluster.ts";
 
 const HELP = `Type a command. A server is db1, db2 and so on, or "primary" or "replica".
@@ -14,7 +15,7 @@ const HELP = `Type a command. A server is db1, db2 and so on, or "primary" or "r
   freeze <server>    let it accept connections and never answer
   thaw <server>      let a frozen server continue
   restart <server>   shut it down if it runs, and start it
-  promote [server]   make a replica the primary
+  promote [server]   make a replica the primary, after a kill or a freeze
   rejoin [server]    make the old primary a replica, from a new copy of the primary
   sql <statement>    run it on the primary
   status             show the servers
@@ -36,8 +37,15 @@ export function abortOnSignals(): AbortController {
   return stopped;
 }
 
-/** Runs one command at a time, until the input ends or `stopped` aborts. `quit`, Ctrl-C and Ctrl-D abort it. */
-export async function takeCommands(cluster: LocalCluster, stopped: AbortController): Promise<void> {
+/**
+ * Runs one command at a time, until the input ends or `stopped` aborts. `quit`, Ctrl-C and Ctrl-D abort it. `logs` are
+ * streams that are piped to the same terminal: the line that is being typed moves below their output.
+ */
+export async function takeCommands(
+  cluster: LocalCluster,
+  stopped: AbortController,
+  logs: readonly Readable[] = [],
+): Promise<void> {
   if (stopped.signal.aborted) return;
   console.log(`${HELP}\n\n${statusOf(cluster)}`);
   const input = createInterface({ input: process.stdin, output: process.stdout });
@@ -45,8 +53,14 @@ export async function takeCommands(cluster: LocalCluster, stopped: AbortControll
   // A terminal in raw mode sends Ctrl-C as a key, and readline closes for it, as for Ctrl-D.
   if (input.terminal) input.on("close", () => stopped.abort());
   const prompt = (): void => {
-    if (input.terminal && !stopped.signal.aborted) input.prompt();
+    if (input.terminal && !stopped.signal.aborted) input.prompt(true);
   };
+  for (const log of input.terminal ? logs : []) {
+    log.prependListener("data", () => {
+      cursorTo(process.stdout, 0);
+      clearLine(process.stdout, 0);
+    }).on("data", prompt);
+  }
 
   prompt();
   for await (const line of input) {
@@ -75,7 +89,9 @@ async function answer(cluster: LocalCluster, line: string): Promise<string> {
     return rows.length === 0 ? "Done, no rows." : rows.map((row) => JSON.stringify(row)).join("\n");
   }
   const change = CHANGES.find((name) => name === command);
-  if (change === undefined) return `There is no command "${command}". Type help for the list.`;
+  if (change === undefined) {
+    return `There is no command "${command}". Type help for the list, or put sql before a statement.`;
+  }
   const server = argument === "" ? DEFAULT_SERVERS[change] : argument;
   if (server === undefined) return `Name the server, as in: ${change} primary`;
   await cluster[change](cluster.find(server));

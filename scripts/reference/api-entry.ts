@@ -24,7 +24,7 @@ import { optionGroups } from "./options.ts";
 export type LinkTo = (declaration: Declaration) => string | undefined;
 
 /** The types whose members have headings, each with the variable by which the manual calls them. */
-const VARIABLES: ReadonlyMap<string, string> = new Map([
+export const VARIABLES: ReadonlyMap<string, string> = new Map([
   ["Holdfast", "db"],
   ["Session", "session"],
   ["Transaction", "tx"],

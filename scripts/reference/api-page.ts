@@ -7,9 +7,10 @@
 
 import type { ESTree } from "rolldown/utils";
 import { apiContents, type Item, type Page } from "./api-contents.ts";
-import { ApiEntry, type LinkTo } from "./api-entry.ts";
+import { ApiEntry, type LinkTo, VARIABLES } from "./api-entry.ts";
 import { moduleDocOf, tagOf } from "./declarations.ts";
 import { anchorOf, prose, table } from "./markdown.ts";
+import { membersOf } from "./members.ts";
 
 const SECTIONS = ["Functions", "Constants", "Classes", "Types", "Deprecated names"] as const;
 type Section = typeof SECTIONS[number];
@@ -44,16 +45,32 @@ export function apiPages(): [string, string][] {
   });
 }
 
-/** The table of all pages. */
+/** The tables of all pages, and of the methods that have headings. */
 export function apiIndex(): string {
-  const rows = apiContents().map((page) => {
-    const values = page.items.filter((item) => ["Functions", "Classes"].includes(sectionOf(item)));
-    const names = values.map((item) =>
-      `[\`${item.name}\`](api/${page.file}${anchorOf(headingOf(item, page))})`
-    );
-    return [`[${titleOf(page)}](api/${page.file})`, names.join(", ") || "types and constants"];
+  const pages = apiContents();
+  const link = (text: string, { file }: Page, heading: string): string =>
+    `[\`${text}\`](api/${file}${anchorOf(heading)})`;
+  const values = pages.map((page) => {
+    const names = page.items
+      .filter((item) => ["Functions", "Constants", "Classes"].includes(sectionOf(item)))
+      .map((item) => link(item.name, page, headingOf(item, page)));
+    return [`[${titleOf(page)}](api/${page.file})`, names.join(", ")];
   });
-  return `## Entry points\n\n${table(["Page", "Functions and classes"], rows)}`;
+  const methods = pages.flatMap((page) =>
+    page.items.flatMap(({ name, declarations: [{ source, node }] }) => {
+      const variable = VARIABLES.get(name);
+      if (variable === undefined) return [];
+      const members = new Set(membersOf(source, node).map((member) => member.name));
+      const links = [...members].map((member) => link(member, page, `${variable}.${member}`));
+      return [[link(variable, page, name), links.join(", ")]];
+    })
+  );
+  return [
+    "## Entry points",
+    table(["Page", "Functions, classes and constants"], values),
+    "## Methods",
+    table(["Of", "Methods and fields"], methods),
+  ].join("\n\n");
 }
 
 function textOf(page: Page, siblings: readonly Page[], linkTo: LinkTo): string {

@@ -68,13 +68,17 @@ export interface ServerReport {
 
 /** The fields of a {@link Failure}. */
 export interface FailureFacts {
+  /** Where the error came from. */
   readonly origin: FailureOrigin;
+  /** How far the statement had come. */
   readonly phase: FailurePhase;
   /** A SQLSTATE, MySQL's error number as text, or a system code such as `ECONNREFUSED`. */
   readonly code?: string;
+  /** The text of the error. */
   readonly message: string;
   /** Whether the connection can still be used. */
   readonly connection: "usable" | "broken";
+  /** The details of a server's error, such as its constraint. */
   readonly report?: ServerReport;
   /** How long to wait before another try, if the server said so (HTTP's `Retry-After`). */
   readonly retryAfterMs?: number;
@@ -106,7 +110,7 @@ export const NOT_RUN = "NOT_RUN";
 /** @internal The code for a pipelined read that has run, and has to be sent again on a connection of its own. */
 export const READ_AGAIN = "READ_AGAIN";
 
-/** The error that every {@link Connection} and {@link Connector} rejects with. */
+/** The error that every {@link Connection} and {@link Connector} rejects with. {@link FailureFacts} describes its fields. */
 export class Failure extends Error {
   /** @internal */
   static readonly holdfastClass: string = "Failure";

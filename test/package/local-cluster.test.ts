@@ -1,7 +1,7 @@
 /** `npm run cluster`: its refusals, and the ways to end it. `docs/rehearsal.test.ts` plays its usual commands. */
 
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import pg from "pg";
@@ -28,6 +28,7 @@ describe.skipIf(whyNoCluster())("npm run cluster", () => {
       ["kill db9", "The servers are db1 (primary), db2 (replica)"],
       ["thaw replica", "db2 is not frozen"],
       ["promote primary", "db1 is not a replica"],
+      ["promote", "First type: kill db1"],
       ["rejoin", "There is no old primary"],
       ["rejoin db1", "db1 is the primary"],
       ["sql selec", "syntax error"],
@@ -60,6 +61,23 @@ describe.skipIf(whyNoCluster())("npm run cluster", () => {
     child.stdin?.end();
     await ended;
   });
+
+  test.skipIf(process.platform !== "linux")(
+    "frees a killed server's shared memory at its rejoin",
+    async () => {
+      const running = await started();
+      const servers = tree(running.child.pid!).map(String);
+      /** The fifth column is the process that created the segment. */
+      const segments = () =>
+        readFileSync("/proc/sysvipc/shm", "utf8").split("\n").filter((line) =>
+          servers.includes(line.trim().split(/ +/)[4] ?? "")
+        );
+      expect(segments()).toHaveLength(2);
+      running.child.stdin?.end("kill db1\npromote\nrejoin\n");
+      expect((await running.ended).stdout).toContain("db1  running  replica of db2");
+      expect(segments()).toEqual([]);
+    },
+  );
 
   /** Ends it beside a frozen server, and returns the processes and folders that remain. */
   async function leftovers(running: Running, end: () => void): Promise<unknown[]> {

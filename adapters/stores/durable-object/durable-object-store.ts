@@ -67,6 +67,8 @@ const HEAD_START_MS = 50;
  * Throws an `OptionError` for invalid options. Failed calls reject with a `StoreError`, and `command` may also reject
  * with a `FailoverError` or `UsageError`.
  *
+ * Pass it as the client's `store`. The binding's class has to extend {@link coordinator}, which has an example.
+ *
  * Each call sends one request to the object. Cloudflare's automatic retries are disabled where possible: an isolate
  * reports endpoint health periodically, and its next report is more useful than a retry of an old report.
  */

@@ -49,6 +49,12 @@ const SUPPORT_FILES = {
     compatibility_flags: ["nodejs_compat"],
     vars: { DATABASE_URL: "postgres://app:secret@db-a/shop" },
   }),
+  "src/shared-events.js": `
+    import events from "./events";
+    export class Events {
+      fetch() { return events.fetch(); }
+    }
+    export default { fetch: (request, env) => env.Events.getByName("all").fetch(request) };`,
   "workflow.json": JSON.stringify({
     name: "reminders",
     main: "src/workflow.js",
@@ -285,6 +291,26 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
     },
     120_000,
   );
+
+  test("in a Durable Object, the streams of server-sent events share one connection", async () => {
+    await using place = await startWorkerd({
+      entry: pathToFileURL(join(project.folder, "src/shared-events.js")),
+      objects: ["Events"],
+      bindings: { DATABASE_URL: hyperdrives.PRIMARY },
+    });
+    const streams = await Promise.all([1, 2, 3].map(() => place.fetch("/")));
+    await cluster.primary.query("select pg_notify('notes', 'for all')");
+    expect(await cluster.primary.query("select from pg_stat_activity where query ilike 'listen%'"))
+      .toHaveLength(1);
+    for (const { body } of streams) {
+      let text = "";
+      for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
+        text += chunk;
+        if (text.includes("for all")) break;
+      }
+      expect(text).toContain('data: "for all"');
+    }
+  });
 
   describe("the excerpts", () => {
     let place: Workerd;

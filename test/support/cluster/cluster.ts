@@ -7,7 +7,7 @@
 import { join } from "node:path";
 import { literal, name as identifier } from "./admin.ts";
 import { copyRunning, copyStopped, initialise, type Login, makeOwned } from "./data.ts";
-import { claim, removeFolder, sweep } from "./leftovers.ts";
+import { claim, freeSharedMemory, removeFolder, sweep } from "./leftovers.ts";
 import { ClusterNode } from "./node.ts";
 import { identity, makeFolder } from "./place.ts";
 import { defaultPrivilegesSql, ORDINARY } from "./roles.ts";
@@ -117,6 +117,7 @@ export class Cluster implements AsyncDisposable {
    */
   async rejoin(node: ClusterNode, primary: ClusterNode): Promise<void> {
     await node.stop("immediate");
+    freeSharedMemory(node.data);
     await copyRunning(primary.url("postgres"), primary.data, node.data);
     await node.start({ as: "standby", follow: primary });
     await node.waitStreamingFrom(primary);

@@ -145,7 +145,7 @@ function postmaster(data: string): number | undefined {
 }
 
 /** A SIGKILLed server leaves its 56-byte System V segment; line 7 of its pid file names it. */
-function freeSharedMemory(data: string): void {
+export function freeSharedMemory(data: string): void {
   const id = pidFile(data)[6]?.trim().split(/\s+/)[1];
   // Best effort: no ipcrm, no harm; the kernel allows 4096 segments.
   if (id !== undefined && id !== "") spawnSync("ipcrm", ["-m", id], { stdio: "ignore" });
