@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import pg from "pg";
 import { expect, test } from "vitest";
 import { ROOT } from "../../../scripts/step.ts";
 import type { Running } from "../../adapters/apps/command/process.ts";
@@ -32,6 +33,16 @@ function outputSince(program: Running): () => string {
   return () => program.stdout().slice(start);
 }
 
+/** Whether both servers have the same rows. A reader types slower than replication runs, and this test does not. */
+async function isReplicated(urls: readonly string[]): Promise<boolean> {
+  const counts = new Set<number | null>();
+  for (const connectionString of urls) {
+    const pool = new pg.Pool({ connectionString });
+    counts.add((await pool.query("select from visits").finally(() => pool.end())).rowCount);
+  }
+  return counts.size === 1;
+}
+
 test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => {
   expect(steps.map(({ typed }) => typed?.split(" ")[0])).toEqual(
     expect.arrayContaining(["kill", "freeze", "restart", "promote", "rejoin"]),
@@ -53,6 +64,7 @@ test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => 
   const variables = cluster.stdout().match(/^\w+_URL=.*$/gm) ?? [];
   writeFileSync(join(project.folder, ".dev.vars"), variables.join("\n"));
   await type(commandsIn(PAGE, /^sql /)[0]);
+  const urls = variables.map((line) => line.replace(/^\w+=/, ""));
 
   const port = await freePort();
   // The project's wrangler is a link, which npx does not find.
@@ -66,6 +78,9 @@ test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => 
   for (const { typed, request, expected, answer, warning } of steps) {
     const warnings = outputSince(worker);
     if (pending) expect(pending.child.exitCode, `a request waits before ${typed}`).toBeNull();
+    if (/^(?:kill|freeze) /.test(typed ?? "")) {
+      await until(() => isReplicated(urls), { what: "the replica to catch up" });
+    }
     if (typed) await type(typed);
     if (request) pending = send(request === "read" ? read : write);
     if (answer) {
