@@ -21,7 +21,7 @@
  * Deno.serve(async () => Response.json((await db.query("select now()")).rows));
  * ```
  *
- * Run it with `deno run --unstable-kv --unstable-cron --allow-net --allow-env app.ts`, or write
+ * Run it with `deno run --unstable-kv --unstable-cron --allow-net --allow-env my-app.ts`, or write
  * `"unstable": ["kv", "cron"]` into deno.json. `Deno.openKv()` without a path needs no permission; with one it
  * needs `--allow-read` and `--allow-write` for the path.
  *

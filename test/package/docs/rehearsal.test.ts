@@ -38,7 +38,11 @@ async function isReplicated(urls: readonly string[]): Promise<boolean> {
   const counts = new Set<number | null>();
   for (const connectionString of urls) {
     const pool = new pg.Pool({ connectionString });
-    counts.add((await pool.query("select from visits").finally(() => pool.end())).rowCount);
+    try {
+      counts.add((await pool.query("select from visits")).rowCount);
+    } finally {
+      await pool.end();
+    }
   }
   return counts.size === 1;
 }
