@@ -11,8 +11,9 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { messageOf } from "../src/model/failure.ts";
 import { LocalCluster } from "./cluster/local-cluster.ts";
-import { abortOnSignals, messageOf, takeCommands } from "./cluster/prompt.ts";
+import { abortOnSignals, takeCommands } from "./cluster/prompt.ts";
 import { ROOT } from "./step.ts";
 
 /** Turns off wrangler's telemetry, banner and download of `request.cf`, and logs only warnings and errors. */

@@ -4,8 +4,9 @@
  */
 
 import process from "node:process";
+import { messageOf } from "../../src/model/failure.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { abortOnSignals, messageOf, takeCommands } from "./prompt.ts";
+import { abortOnSignals, takeCommands } from "./prompt.ts";
 
 async function main(): Promise<void> {
   if (process.argv.length > 2) {

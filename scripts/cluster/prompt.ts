@@ -7,6 +7,7 @@
 import process from "node:process";
 import { clearLine, createInterface, cursorTo } from "node:readline";
 import type { Readable } from "node:stream";
+import { messageOf } from "../../src/model/failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 
 const HELP = `Type a command. A server is db1, db2 and so on, or "primary" or "replica".
@@ -71,11 +72,6 @@ export async function takeCommands(
   }
   // A pipe that its writer keeps open would keep this process alive.
   process.stdin.destroy();
-}
-
-/** The message of a thrown value, for a user. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 async function answer(cluster: LocalCluster, line: string): Promise<string> {
