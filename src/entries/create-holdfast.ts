@@ -57,7 +57,7 @@ export function createHoldfast(options: HoldfastOptions): Holdfast {
  * import { scripted } from "holdfast/scripted";
  *
  * const after: Clock["after"] = (delayMs, wake) => {
- *   const timer = setTimeout(wake, delayMs);
+ *   const timer = setTimeout(wake, Math.ceil(delayMs));
  *   return { cancel: () => clearTimeout(timer) };
  * };
  * const clock = { now: () => performance.now(), after, background: after };

@@ -17,7 +17,7 @@ export interface Timer {
 /** The clock. `now` returns monotonic milliseconds from an arbitrary start, never compared across machines. */
 export interface Clock {
   now(): number;
-  /** Calls `wake` once after `delayMs`. The timer keeps the process alive, where there is one. */
+  /** Calls `wake` once after `delayMs`, which may have a fraction. The timer keeps the process alive, where there is one. */
   after(delayMs: number, wake: () => void): Timer;
   /** As `after`, but the timer never keeps the process alive: for background tasks. */
   background(delayMs: number, wake: () => void): Timer;

@@ -10,9 +10,7 @@
 
 import type { Clock, Timer } from "../../../src/ports/runtime.ts";
 import { isFake } from "./fake-timers.ts";
-
-/** setTimeout takes a 32-bit count; a longer delay would fire at once (HTML, "timers"). */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+import { timerDelayMs } from "./timer-delay.ts";
 
 interface Timers {
   readonly setTimeout: typeof setTimeout;
@@ -79,7 +77,7 @@ class WebClock {
   }
 
   timer(givenMs: number, wake: () => void, keepsAlive: boolean): Timer {
-    const delayMs = Math.min(Math.max(givenMs, 0), MAX_TIMEOUT_MS);
+    const delayMs = timerDelayMs(givenMs);
     const isReal = this.#real === undefined
       ? !isFake(setTimeout)
       : setTimeout === this.#real.setTimeout;
@@ -104,7 +102,7 @@ class WebClock {
   #realTimer(delayMs: number, wake: () => void, keepsAlive: boolean): Timer {
     if (this.#real !== undefined) return new WebTimer(this.#real, delayMs, wake, keepsAlive);
     // `AbortSignal.timeout` uses a native timer, which sinon does not replace.
-    const signal = AbortSignal.timeout(Math.ceil(delayMs));
+    const signal = AbortSignal.timeout(delayMs);
     signal.addEventListener("abort", wake);
     return { cancel: () => signal.removeEventListener("abort", wake) };
   }

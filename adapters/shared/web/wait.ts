@@ -5,13 +5,14 @@
  */
 
 import { beginWait, type Bound, type WaitEnd } from "../../../src/async/wait.ts";
+import { timerDelayMs } from "../runtimes/timer-delay.ts";
 
 export { beginWait };
 
 export const PLATFORM_CLOCK: Bound["clock"] = {
   now: () => performance.now(),
   after(delayMs, wake) {
-    const timer = setTimeout(wake, delayMs);
+    const timer = setTimeout(wake, timerDelayMs(delayMs));
     return { cancel: () => clearTimeout(timer) };
   },
 };

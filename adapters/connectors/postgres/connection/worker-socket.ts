@@ -14,6 +14,7 @@
 
 import { Buffer } from "node:buffer";
 import { formatHostPort } from "../../../shared/postgres/config/primary-conninfo.ts";
+import { timerDelayMs } from "../../../shared/runtimes/timer-delay.ts";
 
 interface NativeSocket {
   readonly readable: ReadableStream<Uint8Array>;
@@ -213,7 +214,7 @@ export class WorkerSocket {
     setTimeout(() => {
       this.#hasWatchTimer = false;
       this.#watchIfDue();
-    }, delayMs);
+    }, timerDelayMs(delayMs));
   }
 
   #watchIfDue(): void {
