@@ -6,6 +6,7 @@
 
 import { fileURLToPath } from "node:url";
 import { bundle } from "../test/system/workerd/bundle.ts";
+import { withDeployedRules } from "../test/system/workerd/deployed/mod.ts";
 import { COMPATIBILITY_DATE, startWorkerd, type Workerd } from "../test/system/workerd/workerd.ts";
 
 const FLEET = new URL("../test/system/fleet/readme/", import.meta.url);
@@ -37,6 +38,7 @@ export function bundleText(contents: string): Promise<string> {
 export async function startHost(
   worker: string,
   urls: Readonly<Record<string, string>>,
+  rules: "deployed" | "local",
 ): Promise<Workerd> {
   const address = `data:text/javascript,${encodeURIComponent(worker)}`;
   const text = await bundleText(
@@ -48,8 +50,13 @@ export async function startHost(
     "kv.js": KV,
     "worker.js": worker,
   };
-  const code = { compatibilityDate: COMPATIBILITY_DATE, mainModule: "main.js", modules };
+  const code = {
+    compatibilityDate: COMPATIBILITY_DATE,
+    mainModule: "main.js",
+    modules: rules === "local" ? modules : withDeployedRules(modules, "main.js"),
+  };
   return await startWorkerd({
+    rules,
     entry: { text },
     objects: ["HOLDFAST"],
     kv: ["KV"],

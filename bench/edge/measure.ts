@@ -79,6 +79,7 @@ export async function measureEdge(effort: EdgeEffort): Promise<readonly EdgeResu
     return address.replace(`:${double.port}/`, `:${farDouble.port}/`);
   };
   await using workerd = await startWorkerd({
+    rules: "local",
     entry: { text: await bundleWorker(new URL("edge-worker.ts", import.meta.url)) },
     objects: ["HoldfastPool"],
     bindings: {

@@ -25,6 +25,7 @@ export async function startWorkers(cluster: Cluster): Promise<Workers> {
     })),
   };
   const workerd = await startWorkerd({
+    rules: "local",
     entry: new URL("../../test/system/workerd/failover-worker.ts", import.meta.url),
     objects: ["Coordinator"],
     bindings: { SHAPE: JSON.parse(JSON.stringify(shape)) },

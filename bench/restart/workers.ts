@@ -78,7 +78,7 @@ export const WORKERS: Readonly<Record<string, string>> = {
 
 /** Starts the named Worker with an empty store. */
 export async function deploy(name: string, url: string): Promise<Workerd> {
-  return await startHost(await bundleText(WORKERS[name] ?? ""), { DATABASE_URL: url });
+  return await startHost(await bundleText(WORKERS[name] ?? ""), { DATABASE_URL: url }, "deployed");
 }
 
 /** Sends a request that writes `id`, or without one reads. Rejects with the Worker's error. */

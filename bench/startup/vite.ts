@@ -48,7 +48,7 @@ export async function viteSetups(
   for (const [title, setting] of Object.entries(VARIANTS)) {
     for (const driver of DRIVERS) {
       const file = await build(folder, driver, setting);
-      const workerd = resources.use(await startHost(readFileSync(file, "utf8"), urls));
+      const workerd = resources.use(await startHost(readFileSync(file, "utf8"), urls, "local"));
       setups.push({
         title,
         driver,

@@ -24,6 +24,7 @@ export async function startInWorkerd(
   const text = await bundleWorker(entry, true);
   const others = new Set(tree(process.pid));
   const workerd = await startWorkerd({
+    rules: "local",
     entry: { text },
     // The other drivers create a pool per request, whereas holdfast's pool serves the whole isolate.
     bindings: { name, target: { ...target, max: name === HOLDFAST ? target.max : 1 } },

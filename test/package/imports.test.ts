@@ -4,13 +4,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare, NoOpLog } from "miniflare";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
 import { ROOT, run } from "../../scripts/step.ts";
 import { migrationsOf } from "../adapters/integrations/drizzle/migrations.ts";
 import { bundleForEdge, startEdge } from "../support/edge-runtime.ts";
 import { NODE_MODULES } from "../system/workerd/node-modules.ts";
+import { startWorkerd } from "../system/workerd/workerd.ts";
 import { installPacked, type PackedProject, PEERS } from "./packed.ts";
 
 const NAMES = Object.keys(entries()).map((name) => name.replace(/^\./, "holdfast"));
@@ -91,20 +91,8 @@ describe("every entry of the packed package", () => {
         plugins: [NODE_MODULES],
       },
     );
-    const mf = new Miniflare(convertV4MiniflareOptions({
-      name: "imports",
-      cf: false,
-      log: new NoOpLog(),
-      modules: [{ type: "ESModule", path: "worker.mjs", contents }],
-      compatibilityDate: "2026-11-01",
-      compatibilityFlags: ["nodejs_compat"],
-    }));
-    try {
-      const response = await mf.dispatchFetch("http://place/");
-      expect(await response.json()).toEqual(expected);
-    } finally {
-      await mf.dispose();
-    }
+    await using workerd = await startWorkerd({ entry: { text: contents } });
+    expect(await (await workerd.fetch("/")).json()).toEqual(expected);
   });
 
   test.each([

@@ -8,6 +8,7 @@ import { ROOT } from "../../../scripts/step.ts";
 import type { Running } from "../../adapters/apps/command/process.ts";
 import { until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
+import { addDeployedRules } from "../../system/workerd/deployed/mod.ts";
 import { installPacked } from "../packed.ts";
 import { fileIn } from "./blocks.ts";
 import { commandsIn, responseOf, shell, whyNoProgram } from "./shell.ts";
@@ -65,6 +66,7 @@ test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => 
   for (const file of ["src/worker.ts", "wrangler.jsonc"]) {
     writeFileSync(join(project.folder, file), fileIn("README.md", file));
   }
+  addDeployedRules(join(project.folder, "src/worker.ts"));
   const variables = cluster.stdout().match(/^\w+_URL=.*$/gm) ?? [];
   writeFileSync(join(project.folder, ".dev.vars"), variables.join("\n"));
   await type(commandsIn(PAGE, /^sql /)[0]);

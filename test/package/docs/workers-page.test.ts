@@ -12,6 +12,7 @@ import { ROOT, run } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { installPacked, type PackedProject } from "../packed.ts";
+import { addDeployedRules } from "../../system/workerd/deployed/mod.ts";
 import { COMPATIBILITY_DATE, startWorkerd, type Workerd } from "../../system/workerd/workerd.ts";
 import { blocksIn } from "./blocks.ts";
 import { commandsIn, responseOf, shell } from "./shell.ts";
@@ -151,6 +152,9 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
       writeFileSync(file, text.replace("@db-a/", a ?? "").replace("@db-b/", b ?? ""));
     }
     built = await succeed("wrangler", "deploy", "--dry-run", "--outdir", ".built");
+    for (const main of ["src/worker.ts", "src/workflow.js", "src/events.ts", "pool/worker.ts"]) {
+      addDeployedRules(join(project.folder, main));
+    }
   }, 240_000);
 
   afterAll(async () => {

@@ -9,6 +9,7 @@ import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/
 import { freePort } from "../../support/cluster/place.ts";
 import { fileIn } from "../docs/blocks.ts";
 import { commandsIn, responseOf, shell, whyNoProgram } from "../docs/shell.ts";
+import { addDeployedRules } from "../../system/workerd/deployed/mod.ts";
 import { installPacked } from "../packed.ts";
 
 const missing = whyNoCluster() ?? whyNoProgram("psql", "curl");
@@ -52,6 +53,7 @@ async function follow(example: string, cluster: Cluster): Promise<{ url: string;
     .replace("TOKEN_HASH=", `$&${await hashToken(DASHBOARD_TOKEN)}`);
   writeFileSync(join(folder, ".dev.vars"), variables);
   await succeed(/^npx wrangler types/);
+  addDeployedRules(join(folder, "src/worker.ts"));
   await cluster.waitCaughtUp();
   await replica?.query("select pg_wal_replay_pause()");
   const server = shell(

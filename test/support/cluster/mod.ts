@@ -17,6 +17,7 @@ export { type AdminRow } from "./admin.ts";
 export { whyNoCluster } from "./binaries.ts";
 export { copyRunning, writeOwned } from "./data.ts";
 export { Cluster, type ClusterOptions, startCluster } from "./cluster.ts";
+export { type Host, startLosableHost, whyNoHost } from "./host.ts";
 export { ClusterNode, type StartOptions } from "./node.ts";
 export { type Pglite, type PgliteServer, startPglite } from "./pglite.ts";
 export { type PgpoolOptions, startPgpool, whyNoPgpool } from "./pgpool.ts";

@@ -40,6 +40,11 @@ export function alive(pid: number): boolean {
   return !ps(pid, "state").startsWith("Z");
 }
 
+/** Whether a process has stopped for a SIGSTOP. Only on Linux. */
+export function isStopped(pid: number): boolean {
+  return procStat(pid)?.[0] === "T";
+}
+
 /** When a process began, in a form that only has to differ between two holders of one pid. */
 export function startedAt(pid: number): string {
   return process.platform === "linux" ? (procStat(pid)?.[19] ?? "") : ps(pid, "lstart");

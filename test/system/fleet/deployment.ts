@@ -8,6 +8,7 @@ import type { BuildOptions } from "esbuild";
 import { ROOT } from "../../../scripts/step.ts";
 import { bundleForEdge } from "../../support/edge-runtime.ts";
 import { bundle } from "../workerd/bundle.ts";
+import { withDeployedRules } from "../workerd/deployed/mod.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../workerd/workerd.ts";
 import type { Invocation, Outcome } from "./clients/invocation.ts";
 import type { Setup } from "./setups.ts";
@@ -59,7 +60,7 @@ async function inIsolates(urls: readonly string[], dataFolder: string): Promise<
   const code = {
     compatibilityDate: COMPATIBILITY_DATE,
     mainModule: "worker.js",
-    modules: { "worker.js": await minified("isolate-worker") },
+    modules: withDeployedRules({ "worker.js": await minified("isolate-worker") }, "worker.js"),
   };
   const workerd = await startWorkerd({
     entry: { text: await minified("host-worker") },

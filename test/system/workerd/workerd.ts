@@ -16,6 +16,7 @@
 import { readFileSync } from "node:fs";
 import { Miniflare, type MiniflareOptions, NoOpLog } from "miniflare";
 import { bundle } from "./bundle.ts";
+import { withDeployedRules } from "./deployed/mod.ts";
 
 /** The newest date the pinned workerd takes is 2026-11-02. */
 export const COMPATIBILITY_DATE = "2026-11-01";
@@ -49,6 +50,8 @@ export interface WorkerdOptions {
   readonly hyperdrives?: Readonly<Record<string, string>>;
   /** Whether the worker has `gc()`. workerd warns of an RPC result that nobody disposed only when it is collected. */
   readonly exposeGc?: boolean;
+  /** `local` leaves out a deployed Worker's rules, whose imitation takes time: for benchmarks. @default {"deployed"} */
+  readonly rules?: "deployed" | "local";
   /** Anything JSON, as `env.NAME`. */
   readonly bindings?: Readonly<Record<string, Json>>;
 }
@@ -175,6 +178,8 @@ function workerOf(isolate: number, contents: string, options: WorkerdOptions): W
   const classes = objects.map((name) =>
     [name, { type: "durable-object", storage: "sqlite" }] as const
   );
+  const own = { "worker.mjs": contents };
+  const modules = options.rules === "local" ? own : withDeployedRules(own, "worker.mjs");
   return {
     config: {
       name: nameOf(isolate),
@@ -183,7 +188,9 @@ function workerOf(isolate: number, contents: string, options: WorkerdOptions): W
       manifest: {
         mainModule: "worker.mjs",
         modulesRoot: "/",
-        modules: { "worker.mjs": { type: "esm", contents } },
+        modules: Object.fromEntries(
+          Object.entries(modules).map(([name, text]) => [name, { type: "esm", contents: text }]),
+        ),
       },
       env: Object.fromEntries([
         ...Object.entries(bindings).map(([name, value]) => [name, { type: "json", value }]),

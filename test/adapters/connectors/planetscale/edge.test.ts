@@ -1,9 +1,9 @@
 /** An edge runtime of some years ago. */
 
 import { build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare, NoOpLog } from "miniflare";
 import { expect, test } from "vitest";
 import { ROOT } from "../../../../scripts/step.ts";
+import { startWorkerd } from "../../../system/workerd/workerd.ts";
 
 async function bundled(contents: string): Promise<string> {
   const { outputFiles: [file] } = await build({
@@ -31,17 +31,14 @@ test("the connector runs in workerd with a compatibility date before 2024-11-11,
        return Response.json(await connection.run("delete from t", [], { prepare: false }));
      } };`,
   );
-  const mf = new Miniflare(convertV4MiniflareOptions({
-    name: "old",
-    cf: false,
-    log: new NoOpLog(),
-    modules: [{ type: "ESModule", path: "worker.mjs", contents }],
+  await using workerd = await startWorkerd({
+    entry: { text: contents },
     compatibilityDate: "2024-09-01",
-  }));
-  try {
-    const response = await mf.dispatchFetch("http://place/");
-    expect(await response.json()).toEqual({ rows: [], fields: [], rowsAffected: 3 });
-  } finally {
-    await mf.dispose();
-  }
+    nodeCompat: false,
+  });
+  expect(await (await workerd.fetch("/")).json()).toEqual({
+    rows: [],
+    fields: [],
+    rowsAffected: 3,
+  });
 });

@@ -4,6 +4,7 @@ import { hashToken, newToken } from "../../../../adapters/apps/http/mod.ts";
 import { blocksIn, isWorker } from "../../../package/docs/blocks.ts";
 import { type ClusterNode, startProxy, type TcpProxy } from "../../../support/cluster/mod.ts";
 import { bundle } from "../../workerd/bundle.ts";
+import { withDeployedRules } from "../../workerd/deployed/mod.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../../workerd/workerd.ts";
 import { HANG_MS } from "../deployment.ts";
 import { ROUND_TRIP_MS } from "../setups.ts";
@@ -96,7 +97,10 @@ async function bundleAll() {
   const codeOf = async (text: string) => ({
     compatibilityDate: COMPATIBILITY_DATE,
     mainModule: "main.js",
-    modules: { "main.js": ISOLATE, "region.js": region, "worker.js": await minified(text) },
+    modules: withDeployedRules(
+      { "main.js": ISOLATE, "region.js": region, "worker.js": await minified(text) },
+      "main.js",
+    ),
   });
   const hash = await hashToken(ADMIN_TOKEN);
   const withApi = `import { Hono } from "hono";
