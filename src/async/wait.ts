@@ -7,6 +7,7 @@
 
 import type { Clock, Runtime } from "../ports/runtime.ts";
 import { afterAwake } from "../time/awake.ts";
+import { pollPauseMs } from "../time/poll-pause.ts";
 
 /** The functions that end every wait at once, when a client or a pool closes. */
 export type CancelSet = Set<() => void>;
@@ -79,6 +80,21 @@ export function wait(
     if (over) end("closed");
     else if (signal?.aborted === true) end("aborted");
   });
+}
+
+/** Waits while `goesOn` holds, for what another request may change. Returns `false` if the scope has closed first. */
+export async function pollWhile(
+  scope: Waiting,
+  leastMs: number,
+  goesOn: () => boolean,
+): Promise<boolean> {
+  const { clock } = scope.runtime;
+  const since = clock.now();
+  while (goesOn()) {
+    const pauseMs = pollPauseMs(leastMs, clock.now() - since);
+    if (await wait(scope, undefined, pauseMs) === "closed") return false;
+  }
+  return true;
 }
 
 /**

@@ -6,7 +6,7 @@
 
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { CallClient, CallScope } from "./state.ts";
-import { wait } from "../async/wait.ts";
+import { pollWhile } from "../async/wait.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 
 /** One of them, in Workers: its request may be cut off, and then it must not be counted any more. */
@@ -44,5 +44,5 @@ export async function whenIdle(client: CallClient): Promise<void> {
   if (!client.requestWatchdog) {
     return new Promise((resolve) => client.onIdle = resolve);
   }
-  while (client.running > 0 && !client.over) await wait(client, undefined, POLL_MS);
+  await pollWhile(client, POLL_MS, () => client.running > 0);
 }

@@ -96,6 +96,8 @@ export interface MissingFacts {
    * arrive in another request, and requests in Workers cannot wake each other.
    */
   readonly request?: ((wake: () => void) => Promise<unknown> | undefined) | undefined;
+  /** Whether `limitMs` is the pause of a poll although there is a `request`, and so takes one timer. */
+  readonly isPause?: boolean;
   /** The wait has ended: returns what the call still waits for before it selects again, or throws the call's error. */
   readonly review?: (end: WaitEnd) => MissingFacts | Promise<void> | undefined;
 }

@@ -14,7 +14,7 @@ import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.
 import { Heartbeat } from "./heartbeat.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";
-import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
+import { cancelAll, type CancelSet, pollWhile, wait } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import { handleHandshake, isAlive } from "../health/probes/requests.ts";
@@ -132,9 +132,7 @@ export class RequestScope implements IoScope {
     const { clock } = this.client.runtime;
     const limitAt = clock.now() + timeoutMs;
     if (this.subscriptions) await this.subscriptions.close();
-    while (this.#isBusy && !this.over && clock.now() < limitAt) {
-      await wait(this, undefined, POLL_MS);
-    }
+    await pollWhile(this, POLL_MS, () => this.#isBusy && clock.now() < limitAt);
     this.closeIdle();
   }
 
@@ -170,11 +168,8 @@ export class RequestScope implements IoScope {
   }
 
   async #pollFetchQueue(limitAt: number): Promise<boolean> {
-    while (!this.over && this.runtime.clock.now() < limitAt) {
-      await wait(this, undefined, POLL_MS);
-      if (!this.#queuesFetches) return true;
-    }
-    return false;
+    const isAwaited = (): boolean => this.#queuesFetches && this.runtime.clock.now() < limitAt;
+    return await pollWhile(this, POLL_MS, isAwaited) && !this.#queuesFetches;
   }
 
   /** A pinned connection does not count: it may be idle, or be an open WebSocket. */

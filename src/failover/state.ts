@@ -125,6 +125,8 @@ export interface FailoverScope extends SharingScope {
   readonly pending: SharingScope["pending"] & {
     /** A search for the primary. */
     primarySearch?: Promise<void> | undefined;
+    /** A request's calls in the wait queue, in the order in which they came. */
+    pollingCalls?: Set<PollingCall>;
   };
 }
 
@@ -147,6 +149,20 @@ export interface WaitingCall extends Wait, WatchedWork {
   readonly operation: FailoverOperation;
   readonly bytes: number;
   state: "waiting" | "admitted" | "left";
+  wake: (() => void) | undefined;
+}
+
+/** A call in the queue, as its own request knows it. */
+export interface PollingCall {
+  readonly call: WaitingCall;
+  readonly since: number;
+  /** Its shortest pause between two polls. */
+  readonly leastMs: number;
+  /** Whether the request's first waiting call polls for it. */
+  isPolledFor: boolean;
+  /** Whether a probe that it began has failed since its last poll. */
+  hasProbeFailed: boolean;
+  /** Ends its pause. Only its own request may call this. */
   wake: (() => void) | undefined;
 }
 

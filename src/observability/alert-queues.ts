@@ -5,7 +5,7 @@
  */
 
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
-import { wait } from "../async/wait.ts";
+import { pollWhile, type Waiting } from "../async/wait.ts";
 import { type AlertChange } from "./rules/alerts.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
 import { sum as sumOf } from "./rules/alert-metrics.ts";
@@ -48,7 +48,7 @@ export function isDelivering({ deliveries, claims }: AlertQueues): boolean {
 
 const POLL_MS = 10;
 
-type Deliverer = Parameters<typeof wait>[0] & {
+type Deliverer = Waiting & {
   readonly alerting: AlertQueues;
   readonly requestWatchdog: RequestWatchdog | undefined;
   readonly over: boolean;
@@ -57,10 +57,9 @@ type Deliverer = Parameters<typeof wait>[0] & {
 /** Waits for all deliveries. Where promises belong to a request, it polls, because a delivery may belong to another one. */
 export async function allDelivered(client: Deliverer): Promise<void> {
   const { alerting, requestWatchdog } = client;
+  if (requestWatchdog) return void await pollWhile(client, POLL_MS, () => isDelivering(alerting));
   while (isDelivering(alerting) && !client.over) {
-    await (requestWatchdog
-      ? wait(client, undefined, POLL_MS)
-      : [alerting.claims, ...alerting.deliveries].find((one) => one?.isBusy)?.running);
+    await [alerting.claims, ...alerting.deliveries].find((one) => one?.isBusy)?.running;
   }
 }
 

@@ -6,9 +6,10 @@
 
 import { throwIfEnded } from "../call/prepare-operation.ts";
 import type { MissingFacts, Operation } from "../call/state.ts";
+import { pollPauseMs } from "../time/poll-pause.ts";
 
 /**
- * @param isAwaited whether the call still waits, asked every `pollMs`
+ * @param isAwaited whether the call still waits, asked every `pollMs` at first
  * @param afterwards what the call waits for next; without it, the call selects again
  */
 export function awaitStore(
@@ -17,13 +18,14 @@ export function awaitStore(
   isAwaited: () => boolean,
   afterwards?: () => MissingFacts,
 ): MissingFacts {
-  const missing: MissingFacts = {
+  const since = operation.now;
+  const missing = (): MissingFacts => ({
     lacks: "sharedState",
-    limitMs: pollMs,
+    limitMs: pollPauseMs(pollMs, operation.now - since),
     review(end) {
       throwIfEnded(operation, end, "while the call waited for the store");
-      return isAwaited() ? missing : afterwards?.();
+      return isAwaited() ? missing() : afterwards?.();
     },
-  };
-  return missing;
+  });
+  return missing();
 }

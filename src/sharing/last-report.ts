@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
+import { pollWhile } from "../async/wait.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isStoreWell, isSyncing } from "./shared-state.ts";
@@ -32,9 +32,7 @@ export function outlastReport(scope: SharingScope, sharedState: SharedState): vo
   sharedState.isAwaited = true;
   scope.detach(async () => {
     const limitAt = clock.now() + SOON_MS + 2 * client.settings.sharing.timeoutMs;
-    while (!client.closed && isPending() && clock.now() < limitAt) {
-      await wait(client, undefined, POLL_MS);
-    }
+    await pollWhile(client, POLL_MS, () => !client.closed && isPending() && clock.now() < limitAt);
     sharedState.isAwaited = false;
   });
 }
@@ -52,7 +50,7 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
       isUnconfirmedStop(sharedState, one) && isBeingMeasured(client, one)
     );
   const finish = async (): Promise<void> => {
-    while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
+    await pollWhile(client, POLL_MS, isBusy);
     for (const endpoint of judged()) {
       endTrial(client, sharedState, endpoint, false);
       updateHealth(client, endpoint, { type: "failed", by: "probe" });

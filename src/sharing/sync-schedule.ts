@@ -29,7 +29,7 @@ import type {
 import { followCalls } from "./shared-calls.ts";
 import { hasLagNews, isUnconfirmedStop, measureAndReport, reportLagNews } from "./shared-lag.ts";
 import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
-import { wait } from "../async/wait.ts";
+import { pollWhile, wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
@@ -284,7 +284,5 @@ async function refresh(
   if (isOld && isSyncDue(client, sharedState, clock.now())) {
     return await syncFully(scope, sharedState);
   }
-  while (!client.over && isSyncing(client, sharedState, clock.now())) {
-    await wait(client, undefined, POLL_MS);
-  }
+  await pollWhile(client, POLL_MS, () => isSyncing(client, sharedState, clock.now()));
 }

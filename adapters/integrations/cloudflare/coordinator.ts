@@ -10,6 +10,7 @@
  * @module
  */
 
+import { ALARM_INTERVAL_MS } from "../../../src/health/rules/probe-schedule.ts";
 import { EVERY_OPTION } from "../../../src/options/every-option.ts";
 import { due } from "../../../src/sharing/rules/due.ts";
 import { snapshotOf, syncPaceMs } from "../../../src/sharing/rules/snapshot.ts";
@@ -227,7 +228,9 @@ export class Coordinator {
       : this.#lastReportAt > this.#lastCheckAt;
     const isBusy = syncPaceMs(cluster, now, this.#rules) < this.#rules.quietSyncMs;
     if (isBusy || (isUsed && this.#probes)) {
-      soonest.push(due(cluster, now, this.#rules).wakeInMs ?? Infinity);
+      // In an outage the health checks wake the object, and a sync goes with each of them.
+      const busySyncMs = Math.max(this.#rules.busySyncMs, this.#probes ? ALARM_INTERVAL_MS : 0);
+      soonest.push(due(cluster, now, { ...this.#rules, busySyncMs }).wakeInMs ?? Infinity);
       if (this.#probes) {
         soonest.push(
           this.#needsUrgentCheck ? URGENT_CHECK_DELAY_MS : Math.max(0, this.#nextCheckAt - now),

@@ -16,7 +16,7 @@ import { unsent } from "../local-failure.ts";
 export function awaitFacts(operation: Operation, missing: MissingFacts): Promise<void> {
   const { scope, scope: { pending: { abortListeners } }, signal } = operation;
   return new Promise((resolve, reject) => {
-    const begin = ({ limitMs, request, review }: MissingFacts): void => {
+    const begin = ({ limitMs, request, review, isPause = !request }: MissingFacts): void => {
       const onEnd = (how: WaitEnd): void => {
         if (signal !== undefined) abortListeners.delete(signal, listener);
         operation.now = scope.runtime.clock.now();
@@ -28,7 +28,7 @@ export function awaitFacts(operation: Operation, missing: MissingFacts): Promise
           reject(error);
         }
       };
-      const end = beginWait(boundOf(scope, limitMs), onEnd, undefined, request === undefined);
+      const end = beginWait(boundOf(scope, limitMs), onEnd, undefined, isPause);
       const wake = (): boolean => end("done");
       const listener = { abort: () => end("aborted") };
       if (signal !== undefined) abortListeners.add(signal, listener);

@@ -9,14 +9,14 @@ import type { WaitEnd } from "../../async/wait.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { retryLogin } from "../../call/retry/decide-retry.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
-import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
 import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
-import { ensureRounds, runRoundIfDue } from "./probe-rounds.ts";
+import { pollQueue } from "./poll-queue.ts";
+import { ensureRounds } from "./probe-rounds.ts";
 import {
   admitToPrimary,
   admitWaiting,
@@ -29,9 +29,6 @@ import type { FailoverClient, FailoverOperation, Wait, WaitingCall } from "../st
 import type { FailedAttempt, MissingFacts } from "../../call/state.ts";
 import { mayRunAgain, waitAfterFailure } from "./choose-policy.ts";
 import { missingRecordedAnswer } from "./reached.ts";
-
-/** Requests share no promise, so each reads the queue. After this many in it, the next as many do so less often (our choice). */
-const EAGER_REQUESTS = 100;
 
 /**
  * Puts the call into the queue, until it may select an endpoint again. `cause` makes the error where the policy fails with
@@ -102,35 +99,18 @@ function waitInQueue(
     });
   }
   if (call.needsPrimary) admitToPrimary(client);
-  const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
   const since = operation.now;
   const review = (end: WaitEnd): Promise<void> | undefined => {
     if (isCounted(policy)) operation.waitedMs += operation.now - since;
     return leave(client, call, end, cause);
   };
-  const next = (): MissingFacts => {
-    if (requestWatchdog) runRoundIfDue(client, call);
-    const limitMs = Math.max(0, call.until - client.runtime.clock.now());
-    const isOver = call.state !== "waiting" || limitMs === 0;
-    if (isOver || !requestWatchdog) {
-      const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
-      // The call takes the connection of the probe that has admitted it. Otherwise it would log in.
-      const request = () => woken.then(() => operation.scope.pending.connectionsReturned);
-      return { lacks: "endpoint", limitMs, request, review };
-    }
-    const search = operation.scope.pending.primarySearch;
-    return {
-      lacks: "endpoint",
-      limitMs: Math.min(pauseMs, limitMs),
-      request: search ? () => search : undefined,
-      review(end) {
-        if (end === "aborted" || end === "closed") return review(end);
-        requestWatchdog.sweep(operation.now);
-        return next();
-      },
-    };
-  };
-  return next();
+  if (requestWatchdog) return pollQueue(client, call, review);
+  const limitMs = Math.max(0, call.until - client.runtime.clock.now());
+  const isOver = call.state !== "waiting" || limitMs === 0;
+  const woken = isOver ? Promise.resolve() : new Promise<void>((wake) => call.wake = wake);
+  // The call takes the connection of the probe that has admitted it. Otherwise it would log in.
+  const request = () => woken.then(() => operation.scope.pending.connectionsReturned);
+  return { lacks: "endpoint", limitMs, request, review };
 }
 
 /** Throws unless the call was admitted. Returns the pause before another search, if one follows. */

@@ -32,6 +32,7 @@ import { backoffMs } from "../../time/backoff.ts";
 import { answeredAt } from "../../topology/last-answer.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
+import { isProbeUnderWay } from "../../health/probes/cross-request-probe.ts";
 import { takeRequestedProbes } from "../../health/probes/monitor.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
@@ -54,8 +55,18 @@ export function ensureRounds(client: FailoverClient): void {
   } else if (isFirst || !waitQueue.nextRoundTimer) scheduleSoon(client);
 }
 
+/** Hears that a probe of a round has ended, after the calls that its answer admits were admitted. */
+type OnProbed = (hasAnswered: boolean) => void;
+
+/** When the call may next log in for a round. */
+export function nextSpendingAt({ waitQueue }: FailoverClient, call: WaitingCall): number {
+  const { subrequests } = waitQueue;
+  call.operation.subrequestsBefore ??= subrequests.count;
+  return spendingDueAt(subrequests, call.operation.subrequestsBefore, call.until);
+}
+
 /** Where I/O belongs to requests, one waiting request runs the round that is due for all. */
-export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
+export function runRoundIfDue(client: FailoverClient, call: WaitingCall, onProbed: OnProbed): void {
   const { waitQueue } = client;
   const { scope } = call.operation;
   const now = client.runtime.clock.now();
@@ -66,8 +77,7 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
   }
   const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;
   const { subrequests, searcher = call } = waitQueue;
-  call.operation.subrequestsBefore ??= subrequests.count;
-  const maySpend = now >= spendingDueAt(subrequests, call.operation.subrequestsBefore, call.until);
+  const maySpend = now >= nextSpendingAt(client, call);
   if (maySpend) {
     subrequests.roundAt = now;
     subrequests.inRound = 0;
@@ -75,11 +85,11 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
   // In between, the request that has the open connections asks over those.
   if (maySpend || (searcher === call && now - waitQueue.roundAt >= ROUND_MS)) {
     waitQueue.searcher = call;
-    round(scope, now, maySpend);
+    round(scope, now, maySpend, onProbed);
   }
   if (sharedState && isToBeAsked(client, sharedState, now)) {
     waitQueue.searcher = call;
-    scope.keep(hear(scope, sharedState));
+    scope.keep(hear(scope, sharedState).then(() => onProbed(true)));
   }
 }
 
@@ -137,7 +147,7 @@ function nextInMs(client: FailoverClient, now: number): number | undefined {
   return pauseMs;
 }
 
-function round(scope: FailoverScope, now: number, maySpend = true): void {
+function round(scope: FailoverScope, now: number, maySpend = true, onProbed?: OnProbed): void {
   const { client } = scope;
   const { subrequests, lostPrimary } = client.waitQueue;
   client.waitQueue.roundAt = now;
@@ -148,15 +158,23 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
   if (client.runningFailover) return;
   for (const endpoint of endpointsToProbe(scope, now)) {
     const isFree = endpoint.connector.transport !== "http" && scope.poolOf(endpoint).hasIdle;
-    if (!(isFree || maySpend) || !takesProbe(scope, endpoint, now)) continue;
+    if (!(isFree || maySpend) || isAwaitedElsewhere(scope, endpoint, now)) continue;
+    if (!takesProbe(scope, endpoint, now)) continue;
     const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint ||
       endpoint.refusals !== undefined;
     if (maySpend && mayLogIn && !scope.pending.probes.has(endpoint)) {
       subrequests.count++;
       subrequests.inRound++;
     }
-    probeAndAdmit(scope, endpoint, maySpend);
+    probeAndAdmit(scope, endpoint, maySpend, onProbed);
   }
+}
+
+/** Whether another request's probe has had no answer for a round. To join it would take a second poll. */
+function isAwaitedElsewhere(scope: FailoverScope, endpoint: HealthEndpoint, now: number): boolean {
+  const { since = now } = endpoint.sharedProbe;
+  return now - since >= ROUND_MS && !scope.pending.probes.has(endpoint) &&
+    isProbeUnderWay(scope, endpoint);
 }
 
 /** Probes the endpoint, and admits the calls that it can serve when it answers. */
@@ -164,15 +182,17 @@ function probeAndAdmit(
   scope: FailoverScope,
   endpoint: FailoverEndpoint,
   maySpend: boolean,
+  onProbed?: OnProbed,
 ): void {
   const { client } = scope;
-  const onProbed = (found: ProbeResult): void => {
+  const admit = (found: ProbeResult): void => {
     if (found.report) admitNews(client, endpoint);
+    onProbed?.(found.report !== undefined);
   };
-  scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(onProbed));
+  scope.keep((maySpend ? probeOnNewSession : requestCheck)(scope, endpoint).then(admit));
   const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
   const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
-  if (overtaking) scope.keep(overtaking.then(onProbed));
+  if (overtaking) scope.keep(overtaking.then(admit));
 }
 
 /** Counts a probe, unless the endpoint is full or wakes up, and its pause is not over. A new call shortens the pause. */

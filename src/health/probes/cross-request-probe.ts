@@ -9,11 +9,11 @@
  */
 
 import { silenceMs } from "./probe-connection.ts";
-import { wait } from "../../async/wait.ts";
+import { pollWhile } from "../../async/wait.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { CONNECT_GRACE_MS } from "../../pool/open-connection.ts";
 
-/** The time between two reads of what another request may have changed (our choice). */
+/** The shortest time between two reads of what another request may have changed (our choice). */
 export const POLL_MS = 10;
 /** After this many probes of other requests without a result, a request probes itself. */
 const MAX_AWAITED = 2;
@@ -30,7 +30,7 @@ export async function shareProbe(
   for (let awaited = 0; awaited < MAX_AWAITED; awaited++) {
     const found = await resultOfOther(scope, endpoint);
     if (found) return found;
-    if (!isUnderWay(scope, endpoint)) break;
+    if (!isProbeUnderWay(scope, endpoint)) break;
   }
   const { sharedProbe } = endpoint;
   const since = scope.runtime.clock.now();
@@ -51,14 +51,14 @@ async function resultOfOther(
 ): Promise<ProbeResult | undefined> {
   const { sharedProbe } = endpoint;
   const { ended, since } = sharedProbe;
-  while (isUnderWay(scope, endpoint) && sharedProbe.since === since) {
-    if ((await wait(scope, undefined, POLL_MS)) !== "late") return undefined;
-    if (sharedProbe.ended !== ended) return sharedProbe.result;
-  }
-  return undefined;
+  const isAwaited = (): boolean =>
+    sharedProbe.ended === ended && sharedProbe.since === since && isProbeUnderWay(scope, endpoint);
+  if (!isAwaited() || !await pollWhile(scope, POLL_MS, isAwaited)) return undefined;
+  return sharedProbe.ended === ended ? undefined : sharedProbe.result;
 }
 
-function isUnderWay({ client }: HealthScope, endpoint: HealthEndpoint): boolean {
+/** Whether some request probes the endpoint, and may still be alive. */
+export function isProbeUnderWay({ client }: HealthScope, endpoint: HealthEndpoint): boolean {
   const { since } = endpoint.sharedProbe;
   return since !== undefined &&
     client.runtime.clock.now() - since < silenceMs(client, endpoint) + CONNECT_GRACE_MS;

@@ -239,6 +239,7 @@ function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number
         ? rejoinLateMs(endpoint, now)
         : standbyLateMs(client, endpoint, now),
       isWatched,
+      isAlarmDriven: client.runtime.coordinates === true,
       isNeedless: !isOfUse && !isFree,
       calledAt: lastCalledAt(client),
       provenAt: member.role === "primary" ? answeredCallAt(endpoint) : -Infinity,

@@ -25,6 +25,12 @@ const FAST_FOR_MS = 2_000;
 /** A state is checked again after this share of its age, so its end is noticed at most that much too late. */
 const AGE_SHARE = 0.1;
 
+/**
+ * An alarm is a billed request and a write to storage, and waiting calls probe by themselves. So a coordinator's pause at
+ * an endpoint that is down is half of the outage, up to this: the pace of those calls (`failover/rules/subrequests.ts`).
+ */
+export const ALARM_INTERVAL_MS = 2_000;
+
 /** The longest pause of a client that is in use, in intervals: a minute by default (our choice). */
 const MAX_INTERVALS = 6;
 
@@ -77,6 +83,8 @@ export interface ProbeFacts extends Readonly<ProbeHistory> {
   readonly rejoinLateMs: number | undefined;
   /** Whether alerts, statistics or a failover depend on checks at each interval. */
   readonly isWatched: boolean;
+  /** Whether each check takes a Durable Object's alarm. */
+  readonly isAlarmDriven: boolean;
   /** Whether the check would take a login, although no choice and no reader depends on it. */
   readonly isNeedless: boolean;
   /** When the client last made a call. */
@@ -143,7 +151,9 @@ function pauseInDoubt(facts: ProbeFacts, from: number): number {
   const unsureMs = Math.max(MIN_INTERVAL_MS, facts.intervalMs * jitter / 2);
   if (health.state === "suspect") return ageMs < FAST_FOR_MS ? FAST_INTERVAL_MS : unsureMs;
   if (health.state === "down") {
-    return pauseByAge(health.successes > 0 ? 0 : ageMs * jitter, FAST_INTERVAL_MS, Infinity);
+    const downMs = health.successes > 0 ? 0 : ageMs * jitter;
+    const leastMs = facts.isAlarmDriven ? Math.min(downMs / 2, ALARM_INTERVAL_MS) : 0;
+    return pauseByAge(downMs, Math.max(FAST_INTERVAL_MS, leastMs), Infinity);
   }
   if (circuit.phase === "open" && circuit.openings === 1) return FAST_INTERVAL_MS;
   if (circuit.phase !== "closed") {

@@ -20,6 +20,7 @@ const IDLE: ProbeFacts = {
   circuit: closedCircuit,
   isRoleSure: true,
   rejoinLateMs: undefined,
+  isAlarmDriven: false,
   isWatched: false,
   isNeedless: false,
   calledAt: -HOUR,
