@@ -24,9 +24,9 @@ export interface WorkerReport extends WorkerEffort, WorkerResult {
 
 /** The targets for holdfast's round trips in an isolate's first request and in a later request. */
 const TRIP_AIMS: Readonly<Record<RequestKind, readonly [first: number, later: number]>> = {
-  "a read": [3, 3],
+  "a read": [4, 3],
   "a write": [4, 4],
-  "three reads at once": [3, 3],
+  "three reads at once": [4, 3],
   "a transaction of two statements": [6, 5],
   "a batch of three writes": [5, 4],
 };

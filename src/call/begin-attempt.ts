@@ -9,7 +9,6 @@ import type { Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Attempt } from "./attempt.ts";
 import { EarlyAttempt } from "./early-attempt.ts";
-import { FirstRead, isFirstRead } from "./first-read.ts";
 import { GatedAttempt } from "./gated-attempt.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
 
@@ -19,8 +18,7 @@ export function createAttempt<R>(endpoint: HealthEndpoint, operation: Operation)
   const lane = pool.pipelines.isOn ? laneOf(operation, pool) : "alone";
   const mayBeEarly = "earlyReads" in pool;
   if (lane === "alone" && !mayBeEarly) return new Attempt(endpoint, operation, pool);
-  const Early = mayBeEarly && isFirstRead(endpoint, operation) ? FirstRead : EarlyAttempt;
-  const created = new (mayBeEarly ? Early : PipelinedAttempt)<R>(endpoint, operation, pool);
+  const created = new (mayBeEarly ? EarlyAttempt : PipelinedAttempt)<R>(endpoint, operation, pool);
   created.lane = lane;
   return created;
 }

@@ -8,7 +8,6 @@
  */
 
 import type { HealthEndpoint } from "../health/state.ts";
-import { Failure, NOT_RUN } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
@@ -38,7 +37,6 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
   sendEarly(connection: Connection): Promise<unknown> | undefined {
     // Only once: a read that breaks its connection would be sent again and again.
     if (this.#early ?? this.#position) return undefined;
-    if (connection.takesOnlyRead && !needsNoSession(this.operation)) return undefined;
     const { endpoint, operation: { bookmark } } = this;
     if (bookmark && connection.place && !isWriter(endpoint.member) && !hasNoPosition(endpoint)) {
       const position = connection.place();
@@ -68,19 +66,10 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
         return runStatement<R>(endpoint, lease, operation, timer);
       });
     }
-    const early = this.#early;
-    if (!early) return super.send(lease);
-    early.take?.();
-    if (operation.native) {
-      // oxlint-disable-next-line typescript/no-misused-promises -- `finally` waits for the promise, although its type omits that
-      return early.answer.finally(() => operation.native?.onSent?.(endpoint, lease));
-    }
-    return early.answer.catch((thrown: unknown) => {
-      const isSkipped = thrown instanceof Failure && thrown.code === NOT_RUN && !early.take;
-      if (!isSkipped || this.isSettled) throw thrown;
-      timer.begins();
-      return runStatement<R>(endpoint, lease, operation, timer);
-    });
+    this.#early?.take?.();
+    // oxlint-disable-next-line typescript/no-misused-promises -- `finally` waits for the promise, although its type omits that
+    return this.#early?.answer.finally(() => operation.native?.onSent?.(endpoint, lease)) ??
+      super.send(lease);
   }
 
   protected override fail(reason: AttemptError): void {
@@ -141,10 +130,4 @@ function isPlainRead(operation: Operation): boolean {
     operation.safety === "read" && !operation.bookmark &&
     !operation.isSecondCopy && !operation.pinnedConnection &&
     !operation.batch;
-}
-
-/** Whether it is a plain read that may be sent before it is known whether a pooler answers. */
-export function needsNoSession(operation: Operation): boolean {
-  const { settings, native, isolate, transfer, isScript } = operation;
-  return isPlainRead(operation) && !settings && !native && !isolate && !transfer && !isScript;
 }

@@ -9,7 +9,7 @@
  */
 
 import type { Queue } from "../async/queue.ts";
-import type { Connection, EarlySender } from "../ports/connector.ts";
+import type { Connection } from "../ports/connector.ts";
 import type { Waiter } from "./lease.ts";
 import { poolClosed } from "./pool-failure.ts";
 import type { Permits } from "./rules/permits.ts";
@@ -24,7 +24,7 @@ export interface EarlyReadHost {
 /** The part of one connect. */
 export interface EarlyRead {
   /** For `ConnectOptions.sendEarly`. */
-  readonly send: EarlySender;
+  readonly send: (connection: Connection) => boolean;
   /** To be called when the connect has ended, right before the pool learns how. */
   end(): void;
 }
@@ -44,15 +44,14 @@ export class EarlyReads {
   begin(): EarlyRead {
     let maySend = true;
     let sent: { readonly waiter: Waiter; readonly connection: Connection } | undefined;
-    const send = (connection: Connection): boolean => {
-      const waiter = maySend ? this.#send(connection) : undefined;
-      if (!waiter) return false;
-      maySend = false;
-      sent = { waiter, connection };
-      return true;
-    };
     return {
-      send: Object.assign(send, { knowsPoolers: true } as const),
+      send: (connection) => {
+        const waiter = maySend ? this.#send(connection) : undefined;
+        if (!waiter) return false;
+        maySend = false;
+        sent = { waiter, connection };
+        return true;
+      },
       end: () => {
         maySend = false;
         if (!sent) return;

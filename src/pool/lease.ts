@@ -69,8 +69,6 @@ export interface Waiter extends Queued {
   readonly lane?: Lane;
   /** It has just been refused a login, so none is tried for it alone. */
   readonly wasRefused?: boolean;
-  /** It has an unknown role checked when it returns its connection, so the handshake needs no probe. */
-  readonly checksRole?: boolean;
   granted(lease: Lease): void;
   refused(failure: Failure): void;
   /** Sends its statement with the connection's login, if that is safe (`early-reads.ts`). */

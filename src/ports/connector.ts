@@ -312,11 +312,6 @@ export interface Connection {
   deferIdleWatch?(): void;
   /** @internal After `deferIdleWatch`: it has served a statement, and had ended before the next one was sent. */
   readonly wasLostWhileIdle?: boolean;
-  /**
-   * @internal During `ConnectOptions.sendEarly`: a pooler may answer, so it takes only a single read without settings. If
-   * that fails with the code `NOT_RUN`, it has to be sent again after the login.
-   */
-  readonly takesOnlyRead?: boolean;
   /** @internal What `ConnectOptions.asksRole` has brought, if anything. */
   readonly loginReport?: LoginReport | undefined;
   /**
@@ -461,8 +456,6 @@ export interface Connector {
   readonly listens?: boolean;
   /** @internal Whether its connections have `runSteps`. */
   readonly runsSteps?: boolean;
-  /** @internal Whether even its first login heeds `ConnectOptions.sendEarly`, and `asksRole`. */
-  readonly readsWithLogin?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
@@ -505,8 +498,3 @@ export interface Connector {
   /** Rejects with a `Failure` in phase `connecting`. */
   connect(options: ConnectOptions): Promise<Connection>;
 }
-
-/** @internal A `ConnectOptions.sendEarly` that heeds `Connection.takesOnlyRead`, and may therefore be called in any login. */
-export type EarlySender = NonNullable<ConnectOptions["sendEarly"]> & {
-  readonly knowsPoolers?: true;
-};

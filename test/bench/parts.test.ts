@@ -101,7 +101,7 @@ test("worker: the report has Markdown tables and marks each target as met or mis
   expect(text).toMatch(/^\| An empty Worker +\| 3 +\| 3 /m);
   expect(text).toMatch(/^\| Parsing the bundle +\| 4 +\| 1 /m);
   expect(text).toMatch(/^\| The first request +\| 11 +\| 13 /m);
-  expect(text).toContain("a read in at most 3, 3 round trips: missed");
+  expect(text).toContain("a read in at most 4, 3 round trips: missed");
   expect(text).toContain("a batch of three writes in at most 5, 4 round trips: met");
   expect(text).toContain("of postgres.js 4: 1.20 [1.20 … 1.20], met");
   expect(text).toContain("of the best driver: 1.20 [1.20 … 1.20], missed");

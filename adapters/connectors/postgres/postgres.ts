@@ -102,7 +102,6 @@ export function connectorTo(
     ignoredOptions: ignoredPartsOf(target.givenValues?.transform),
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
-    readsWithLogin: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,

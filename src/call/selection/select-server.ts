@@ -12,7 +12,6 @@ import { askAsCaller, missingRole } from "./check-role.ts";
 import { missingConfirmation } from "./confirm-primary.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import { closedUnderway } from "../prepare-operation.ts";
-import { selectForFirstRead } from "../first-read.ts";
 import { noEndpointError } from "../to-error.ts";
 import { presumePrimary, withdrawPresumption } from "../../topology/presumed-primary.ts";
 
@@ -56,9 +55,8 @@ function withoutEndpoint(
   if (nowhere.because === "nobody" && withdrawPresumption(client)) {
     return selectServer(client, operation, "role");
   }
-  const next = selectForFirstRead(client, operation) ?? askAsCaller(operation) ??
-    client.hooks.nowhere(client, operation, nowhere);
-  if (next) return next;
+  const missing = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
+  if (missing) return missing;
   throw client.closed ? closedUnderway(operation) : noEndpointError(client, operation, nowhere);
 }
 

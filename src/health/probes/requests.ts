@@ -145,7 +145,6 @@ function verifyAnnouncedRole(scope: HealthScope, endpoint: HealthEndpoint): void
   if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
     return;
   }
-  if (scope.poolOf(endpoint).waiters.at(0)?.checksRole) return;
   // A read does not wait for the result, and the clients of a store need it even if the session ends first.
   if (endpoint.member.role === "replica" && scope.client.hooks.sharedMonitoring) {
     scope.detach(async (own) => void await probe(own, endpoint));

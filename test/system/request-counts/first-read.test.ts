@@ -1,4 +1,4 @@
-/** The round trips of a new isolate's first read and of the requests after it, in front of servers and proxies. */
+/** A new isolate's first read and the requests after it, in front of servers and poolers. */
 
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -16,7 +16,6 @@ import {
   whyNoPgpool,
   whyNoPooler,
 } from "../../support/cluster/mod.ts";
-import { startPinningProxy } from "../../support/cluster/pinning-proxy.ts";
 import { COUNTERS } from "../workerd/round-trips-jobs.ts";
 import { type CountedLine, countRoundTrips } from "../workerd/round-trips.ts";
 
@@ -42,11 +41,10 @@ async function isolate(url: string, options: object = {}) {
     await trips[Symbol.asyncDispose]();
   });
   const lines: CountedLine[] = [];
-  const request = async (work: Work, settings?: Record<string, string>): Promise<number[]> => {
+  const request = async (work: Work): Promise<number[]> => {
     const kept: Promise<unknown>[] = [];
     await using session = db.session({
       waitUntil: (promise) => void kept.push(promise),
-      ...settings && { settings },
     });
     const own = trips.record();
     try {
@@ -60,16 +58,6 @@ async function isolate(url: string, options: object = {}) {
   return { request, lines, trips, role: () => db.stats().endpoints[0]?.role };
 }
 
-async function tripsOfPg(url: string): Promise<number> {
-  await using trips = await countRoundTrips(Number(new URL(url).port));
-  const client = new pg.Client(trips.via(url));
-  await client.connect();
-  await client.query(READ, [1]);
-  const { count } = trips;
-  await client.end();
-  return count;
-}
-
 /** The round trips of a read, a second read and a write, each in a request of its own. */
 async function countsAt(url: string) {
   const { request, role } = await isolate(url);
@@ -80,8 +68,8 @@ async function countsAt(url: string) {
 describe.skipIf(whyNoCluster()).each([["scram-sha-256", 3], ["trust", 1]] as const)(
   "a first read with %s",
   (auth, login) => {
-    /** Without a password to go with, the login's queries take a round trip. */
-    const early = Math.max(login, 2);
+    /** The login with its queries. Without a password to go with, those take a round trip. */
+    const identified = Math.max(login, 2);
     let cluster: Cluster;
     beforeAll(async () => {
       cluster = await startCluster({ replicas: 1, auth });
@@ -90,64 +78,74 @@ describe.skipIf(whyNoCluster()).each([["scram-sha-256", 3], ["trust", 1]] as con
     });
     afterAll(() => cluster?.stop());
 
-    test("goes with the login's queries, and takes no more round trips than with pg", async () => {
-      const url = cluster.primary.url();
-      expect(await countsAt(url)).toEqual({ counts: [early, early, early + 1], role: "primary" });
-      expect(await tripsOfPg(url)).toBe(login + 1);
+    test("waits for the login, and only a later request's read goes with it", async () => {
+      const counts = [identified + 1, identified, identified + 1];
+      expect(await countsAt(cluster.primary.url())).toEqual({ counts, role: "primary" });
     });
 
     test("is served by a lone replica", async () => {
       const { request, role } = await isolate(cluster.replicas[0]?.url() ?? "");
-      expect([await request(read), role()]).toEqual([[early], "replica"]);
+      expect([await request(read), role()]).toEqual([[identified + 1], "replica"]);
     });
 
-    describe.skipIf(whyNoPooler()).each(["transaction", "statement"] as const)(
-      "behind PgBouncer in %s mode",
-      (mode) => {
-        test("costs later requests nothing", async () => {
+    describe.skipIf(whyNoPooler())("behind PgBouncer", () => {
+      test.each(["transaction", "statement"] as const)(
+        "in %s mode waits for the login, as later reads do",
+        async (mode) => {
           await using pooler = await startPooler(cluster, { mode });
-          const counts = [early, early, early + 1];
+          // The first login also finds out whether the pooler keeps prepared statements.
+          const counts = [identified + 2, identified + 1, identified + 1];
           expect(await countsAt(pooler.url())).toEqual({ counts, role: "primary" });
-        });
+        },
+      );
 
-        test("waits for a busy pool on its one login", async () => {
-          await using pooler = await startPooler(cluster, { mode, size: 1 });
-          const other = new pg.Client(pooler.url());
-          await other.connect();
-          // Longer than the wait for a proxy that may have dropped the login's queries.
-          const busy = other.query("select pg_sleep(1.5)").finally(() => void other.end());
-          const sleeping = "select from pg_stat_activity where wait_event = 'PgSleep'";
-          await until(async () => (await cluster.primary.query(sleeping)).length > 0, {
-            what: "the other client's statement",
+      test("runs once, although its first login is given up at a busy pool of one", async () => {
+        await cluster.primary.query(
+          "create function total() returns int language plpgsql as $$ begin raise log 'counted'; return 1; end $$",
+        );
+        // A read that calls the function itself would not be sent early in any case.
+        await cluster.primary.query("create view report as select total()");
+        await using pooler = await startPooler(cluster, { mode: "transaction", size: 1 });
+        const other = new pg.Client(pooler.url());
+        await other.connect();
+        await other.query("begin");
+        const options = { buffer: {}, execution: { timeout: { connectionMs: 2_000 } } };
+        const isolates = await Promise.all([1, 2, 3].map(() => isolate(pooler.url(), options)));
+        const reads = isolates.map(({ request }) =>
+          request((session) => session.query("select * from report"))
+        );
+        const freePool = async (): Promise<void> => {
+          await until(() => isolates.every(({ trips }) => trips.connections > 1), {
+            what: "a second login of each isolate",
           });
-          const { request } = await isolate(pooler.url());
-          expect(await request(read)).toHaveLength(1);
-          await busy;
-        });
-
-        test("shares one Sync with the login's queries", async () => {
-          await using pooler = await startPooler(cluster, { mode });
-          const { request, lines } = await isolate(pooler.url());
-          await request(read);
-          expect(lines.map(({ sent }) => sent.split("S\0\0\0\x04").length - 1)).toEqual([1]);
-        });
-      },
-    );
-
-    test.skipIf(whyNoPgpool())("behind pgpool-II needs one login, every time", async () => {
-      await using pgpool = await startPgpool(cluster);
-      for (let run = 0; run < 40; run++) {
-        const { request, role } = await isolate(pgpool.url());
-        expect([await request(read), role()]).toEqual([[early], "primary"]);
-      }
-    }, 60_000);
-
-    test("may take longer than a connect may", async () => {
-      await cluster.primary.query("create view slow as select pg_sleep(1.5)::text");
-      const { request } = await isolate(cluster.primary.url(), {
-        execution: { timeout: { connectionMs: 1_000 } },
+          await other.query("commit");
+          await other.end();
+        };
+        await Promise.all([...reads, freePool()]);
+        expect(cluster.primary.tail(1_000).match(/LOG: +counted/g)).toHaveLength(isolates.length);
       });
-      expect(await request((session) => session.query("select * from slow"))).toEqual([early]);
+    });
+
+    describe.skipIf(whyNoPgpool())("behind pgpool-II", () => {
+      test("needs one login, every time", async () => {
+        await using pgpool = await startPgpool(cluster);
+        for (let run = 0; run < 40; run++) {
+          const { request, role } = await isolate(pgpool.url());
+          expect([await request(read), role()]).toEqual([[identified + 1], "primary"]);
+        }
+      }, 60_000);
+
+      test("fails without failing the request's next calls", async () => {
+        await using pgpool = await startPgpool(cluster);
+        const { request } = await isolate(pgpool.url());
+        await request(async (session) => {
+          await expect(session.query(READ, ["nonsense"])).rejects.toMatchObject({
+            sqlState: "22P02",
+          });
+          await write(session);
+          await read(session);
+        });
+      });
     });
 
     test("fails with its own error, and the role is known", async () => {
@@ -157,35 +155,6 @@ describe.skipIf(whyNoCluster()).each([["scram-sha-256", 3], ["trust", 1]] as con
         attempts: 1,
       });
       expect(role()).toBe("primary");
-    });
-
-    test.each(["plain", "naïve"])("returns %j from a LATIN1 database", async (text) => {
-      const name = `latin_${text.length}_${text.charCodeAt(0)}`;
-      await cluster.primary.query(
-        `create database ${name} encoding 'LATIN1' locale 'C' template template0`,
-      );
-      const { request } = await isolate(cluster.primary.url(name));
-      const [count] = await request(async (session) => {
-        const { rows } = await session.query("select $1::text as text", [text]);
-        expect(rows).toEqual([{ text }]);
-      });
-      expect(count).toBeLessThanOrEqual(early + 1);
-    });
-
-    test.each<[string, Work, Record<string, string>?]>([
-      ["a write", write],
-      ["a transaction", (session) => session.transaction((tx) => tx.query(READ, [1]))],
-      ["a read that locks", (session) => session.query(`${READ} for update`, [1])],
-      ["a tenant's read", read, { "app.tenant": "a" }],
-      [
-        "a read for the primary",
-        (session) => session.query(READ, [1], { readPreference: "primary" }),
-      ],
-    ])("%s waits for the login", async (_, work, settings) => {
-      const { request, lines } = await isolate(cluster.primary.url());
-      await request(work, settings);
-      // Only the read that goes with the login follows a Flush.
-      expect(lines.map(({ sent }) => sent.includes("H\0\0\0\x04"))).toEqual([false]);
     });
 
     test("waits through a restart, if the client has a buffer", async () => {
@@ -200,15 +169,21 @@ describe.skipIf(whyNoCluster()).each([["scram-sha-256", 3], ["trust", 1]] as con
   },
 );
 
-test.skipIf(whyNoCluster())(
-  "a first read waits for the login behind a proxy of unknown kind",
-  async () => {
-    await using cluster = await startCluster({ replicas: 0 });
-    await cluster.primary.query(COUNTERS);
-    using proxy = await startPinningProxy(cluster.primary.url(), 4);
-    const { request, lines } = await isolate(proxy.url);
-    await request(read);
-    expect(lines.map(({ sent }) => sent.includes("begin"))).toEqual([false]);
+// The encoding is unknown before the login has ended, so only the type of an ASCII string is guessed.
+test.skipIf(whyNoCluster()).each([["plain", 3], ["naïve", 4]])(
+  "a later request's read returns %j from a LATIN1 database, in %i round trips",
+  async (text, count) => {
+    await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
+    await cluster.primary.query(
+      "create database latin encoding 'LATIN1' locale 'C' template template0",
+    );
+    const { request } = await isolate(cluster.primary.url("latin"));
+    await request((session) => session.query("select 1"));
+    const counts = await request(async (session) => {
+      const { rows } = await session.query("select $1::text as text", [text]);
+      expect(rows).toEqual([{ text }]);
+    });
+    expect(counts).toEqual([count]);
   },
 );
 

@@ -23,13 +23,13 @@ describe.skipIf(missing)(`a request's connections in workerd ${missing ?? ""}`, 
     await cluster?.stop();
   });
 
-  // The start and two messages of SCRAM are three. The first question goes with the last of them. So does a read, and
-  // once the server is known the beginning of a transaction.
+  // The start and two messages of SCRAM are three. The first question goes with the last of them, and once the server is
+  // known so does a read, or the beginning of a transaction.
   describe.each(["one address", "a primary and a replica"])("with %s", (shape) => {
     test.each<[Job, number, number, number, number]>([
-      ["read", 3, 3, 1, 1],
+      ["read", 4, 3, 1, 1],
       ["write", 4, 4, 1, 1],
-      ["three reads", 3, 3, 3, 3],
+      ["three reads", 4, 3, 3, 3],
       ["transaction", 6, 5, 1, 2],
       ["batch", 5, 4, 1, 3],
     ])(

@@ -34,7 +34,7 @@ export const CLOSE_TIMEOUT_MS = 1000;
 
 /**
  * The connection fails if a pipelined identity query has no response this long after the login, because a proxy may
- * have dropped the query (our choice). Applies only if a pooler may answer.
+ * have dropped the query (our choice). Applies only without `sendEarly`.
  */
 export const UNANSWERED_MS = 1_000;
 

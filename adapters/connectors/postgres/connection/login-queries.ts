@@ -21,7 +21,6 @@ import { mayBeRefusal, type Refusals } from "../../../shared/postgres/admin/refu
 import { SERVER } from "../../../shared/postgres/admin/server-processes.ts";
 import type { LoginQuery, Target } from "../../../shared/postgres/config/options.ts";
 import { serverFailure } from "../../../shared/postgres/protocol/failure.ts";
-import type { MessageWriter } from "../../../shared/postgres/protocol/frontend.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { INTERNAL_QUERY, Step } from "./step.ts";
 
@@ -33,31 +32,19 @@ const NO_PORTAL = "34000";
 
 export type { LoginQuery };
 
-/** A query that is prepared under a name, run and closed. */
-export interface NamedQuery {
-  readonly name: string;
-  readonly text: string;
-  answered(rows: readonly RawRow[]): void;
-}
-
-export function writeNamed(writes: MessageWriter, { name, text }: NamedQuery): MessageWriter {
-  return writes.parse(name, text, []).describe("S", name).bind(name, []).execute(0).close(name);
-}
-
 /**
  * Writes the request. Its response sets `status.pipelining`, and is passed to `answered`: the row of the identity
  * query, or `undefined` if the server has refused that. Returns whether the request includes the pipeline test.
  */
 export function writeLoginQueries(
   pipeline: Pipeline,
-  { target: { loginQuery }, refusals, extraQuery, lastQuery }: {
+  { target: { loginQuery }, refusals, extraQuery }: {
     readonly target: Target;
     readonly refusals: Refusals;
     readonly extraQuery: LoginQuery | undefined;
-    readonly lastQuery?: NamedQuery | undefined;
   },
   lost: (failure: Failure) => void,
-  answered: (row: RawRow | undefined, hasFailed: boolean) => void,
+  answered: (row: RawRow | undefined) => void,
 ): boolean {
   const { writes, status } = pipeline;
   const identity = IDENTITY_QUERIES.find((one) => refusals.allows(one)) ?? "";
@@ -72,12 +59,7 @@ export function writeLoginQueries(
       texts.push(text);
       writes.parse("", text, []).bind("", []).describe("P").execute(0);
     }
-    writes.describe("P");
-    if (lastQuery) {
-      texts.push(lastQuery.text);
-      writeNamed(writes, lastQuery);
-    }
-    writes.sync();
+    writes.describe("P").sync();
   } else writes.query(identity);
   const sentAt = performance.now();
   expectAnswers(pipeline, texts, lost, ([own, ...rest], failure) => {
@@ -90,13 +72,12 @@ export function writeLoginQueries(
         const answer = rest[index]?.answer ?? failure;
         if (answer) query.answered(answer, performance.now() - sentAt);
       }
-      if (rest.length > extras.length) lastQuery?.answered(rowsOf(rest.at(-1)));
       if (loginQuery && extras[rest.length] === loginQuery && mayBeRefusal(failure)) {
         refusals.note(loginQuery.text, failure);
       }
     }
     if (refusals.splitsPipelines) status.pipelining = "split";
-    answered(own && (rowsOf(own)[0] ?? []), failure !== undefined);
+    answered(own && (rowsOf(own)[0] ?? []));
   });
   return isTested;
 }

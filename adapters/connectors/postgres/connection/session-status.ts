@@ -20,8 +20,6 @@ const UTC = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/;
 const PGBOUNCER_WELCOME =
   / server_version .*(?:client_encoding DateStyle|DateStyle client_encoding) TimeZone standard_conforming_strings application_name $/;
 const MAX_WELCOME_LENGTH = 1_024;
-/** Linux has no higher process ID (`PID_MAX_LIMIT`). A pooler's cancel key mostly has a random number in its place. */
-const MAX_PROCESS_ID = 4_194_304;
 
 /** The reported session state of one connection. */
 export class SessionStatus implements OutputSettings {
@@ -97,18 +95,6 @@ export class SessionStatus implements OutputSettings {
   /** Whether no setting has been reported yet, as while statements are sent with the password. */
   get isUnreported(): boolean {
     return this.#welcome === " " && !this.key;
-  }
-
-  /** Whether the end of the login looks like that of PostgreSQL or PgBouncer, which both answer a Flush. */
-  get looksLikePostgres(): boolean {
-    const pid = this.key?.pid ?? 0;
-    return this.isPgBouncer ||
-      (pid > 0 && pid <= MAX_PROCESS_ID && this.reportedRole !== undefined);
-  }
-
-  /** Records the backend's process ID, as the identity query has returned it. A pooler has another one in its key. */
-  identify(processId: unknown): void {
-    this.isPooled ||= Number(processId) !== this.key?.pid || this.pipelining === "split";
   }
 
   #onlyReads = false;

@@ -25,14 +25,7 @@ import {
   silentFailure,
 } from "../../../shared/postgres/protocol/failure.ts";
 import { beginAuthentication } from "./authenticate.ts";
-import {
-  expectAnswers,
-  type LoginQuery,
-  type NamedQuery,
-  rowsOf,
-  writeLoginQueries,
-  writeNamed,
-} from "./login-queries.ts";
+import { expectAnswers, type LoginQuery, rowsOf, writeLoginQueries } from "./login-queries.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { newStatementPrefix } from "./statements/statement-cache.ts";
 import { UNANSWERED_MS } from "./limits.ts";
@@ -47,14 +40,13 @@ const OWN_NAME = `select name, (select setting from pg_settings
 
 /** Requests a pipelined login: the identity query follows the last authentication message without waiting. */
 export interface LoginPipelining {
-  /** Called when anything is pipelined. */
+  /** Called when the identity query is pipelined. */
   began(): void;
   /**
-   * What earlier logins have found. Unless it is a `server` without a pooler, the identity query is pipelined only if the
-   * SCRAM messages look like PostgreSQL's, and the caller may add only a read (`statements/first-read.ts`).
+   * Lets the caller pipeline statements after the identity query, and returns whether any were sent. Absent if the
+   * server is not yet known to be PostgreSQL without a pooler. The identity query is then pipelined only if the
+   * server's SCRAM messages look like PostgreSQL's.
    */
-  readonly expects: "server" | "pooler" | "anything";
-  /** Lets the caller pipeline statements after the identity query, and returns whether any were sent. */
   readonly sendEarly?: (() => boolean) | undefined;
 }
 
@@ -80,13 +72,7 @@ export async function startUp(
 ): Promise<BackendProcess | undefined> {
   const { target, pooler } = parts;
   const { status } = pipeline;
-  const needsTest = (): boolean =>
-    pooler.keepsStatements === undefined && target.prepare && !target.hyperdrive &&
-    parts.refusals.allows(OWN_NAME);
-  const lastQuery = pipelining?.expects === "pooler" && needsTest()
-    ? ownNameQuery(parts)
-    : undefined;
-  const { row, isOpen } = await logIn(pipeline, { ...parts, lastQuery }, pipelining);
+  const { row, isOpen } = await logIn(pipeline, parts, pipelining);
   // A server that has refused the identity query is asked for less.
   const [processId, server] = row ??
     await roundTrip<RawRow | undefined>(
@@ -94,9 +80,11 @@ export async function startUp(
       (answered, lost) => writeLoginQueries(pipeline, parts, lost, answered),
     ) ??
     [];
-  status.identify(processId);
+  status.isPooled ||= Number(processId) !== status.key?.pid || status.pipelining === "split";
   if (!isOpen) {
-    if (status.isPooled && !status.isSequential && needsTest()) await testPooler(pipeline, parts);
+    if (status.isPooled && target.prepare && !status.isSequential && !target.hyperdrive) {
+      pooler.keepsStatements ??= await keepsPreparedStatements(pipeline, parts);
+    }
     if (pipeline.state !== "startup") throw alreadyEndedFailure(pipeline.endedBy);
     pipeline.state = "open";
   }
@@ -107,19 +95,17 @@ export async function startUp(
 
 /**
  * Authenticates, and resolves to the row of the identity query. `isOpen` is true if the caller's statements were
- * pipelined with the login. The login then fails unless it passes the pipeline test, on which they have relied. A single
- * read does not rely on it.
+ * pipelined with the login. The login then fails unless it passes the pipeline test, on which they have relied.
  */
 function logIn(
   pipeline: Pipeline,
-  parts: StartupParts & { readonly lastQuery: NamedQuery | undefined },
+  parts: StartupParts,
   pipelining: LoginPipelining | undefined,
 ): Promise<{ readonly row: RawRow | undefined; readonly isOpen: boolean }> {
   const { target, socket, account } = parts;
   const { writes, status } = pipeline;
   const { authentication, isServerKnown } = beginAuthentication(target, account, socket);
   const sendEarly = pipelining?.sendEarly;
-  const isDirect = pipelining?.expects === "server" && sendEarly !== undefined;
   return new Promise((resolve, reject) => {
     let isQuerySent = false;
     let isOpen = false;
@@ -128,7 +114,7 @@ function logIn(
       clearTimeout(timer);
       reject(failure);
     };
-    const sendIdentityQuery = (mayCarry: boolean): void => {
+    const sendIdentityQuery = (isTrusted: boolean): void => {
       // The server requested a second password, but the query was already sent in its place.
       if (isQuerySent) throw malformed();
       isQuerySent = true;
@@ -136,29 +122,23 @@ function logIn(
         pipeline,
         parts,
         lost,
-        (row, hasFailed) => {
+        (row) => {
           clearTimeout(timer);
-          if (isOpen && isDirect && status.isSequential) {
+          if (isOpen && status.isSequential) {
             pipeline.end(connectFailure("PROTOCOL"));
             return reject(pipeline.endedBy);
           }
-          // The server skips a read that shares the Sync of a failed query.
-          if (hasFailed && !isDirect) isOpen = false;
-          // The responses to the caller's statements may follow in the same chunk.
-          if (row) status.identify(row[0]);
           if (isOpen) pipeline.state = "open";
           resolve({ row, isOpen });
         },
       );
-      const request = pipeline.last;
-      const isSent = mayCarry && isTested && sendEarly?.() === true;
-      isOpen = isSent && (isDirect || request?.sharesSync === true);
-      if (isDirect || isOpen || authentication.step === "replied") pipelining?.began();
+      if (sendEarly !== undefined || authentication.step === "replied") pipelining?.began();
+      isOpen = isTrusted && isTested && sendEarly?.() === true;
       writes.flush();
     };
     const sendReply = (): void => {
       if (pipeline.state === "ended") return;
-      const isExpected = isDirect ||
+      const isExpected = sendEarly !== undefined ||
         (pipelining !== undefined && authentication.isLikePostgres && !status.isPooled);
       // SCRAM has not verified the server yet. The identity query holds no secret, but the caller's statements may, so
       // they follow only if the server is verified by TLS or is local.
@@ -173,9 +153,8 @@ function logIn(
     };
     const ready = (): void => {
       if (target.hyperdrive) return resolve({ row: [], isOpen });
-      if (!isQuerySent) return sendIdentityQuery(isDirect || status.looksLikePostgres);
-      // PgBouncer drops nothing. It is silent while its pool is busy, and a second login would run the read twice.
-      if (isDirect || (isOpen && status.isPgBouncer)) return;
+      if (!isQuerySent) return sendIdentityQuery(true);
+      if (sendEarly !== undefined) return;
       timer = setTimeout(() => pipeline.end(silentFailure()), UNANSWERED_MS);
     };
     pipeline.add({ steps: [], next: 0, end: 0, lost, ready });
@@ -191,31 +170,23 @@ function logIn(
  * - A proxy replaces only the cancel key, as Neon's does for direct addresses. The server has then received the
  *   client's `application_name` in the startup message.
  */
-function ownNameQuery({ target, pooler }: StartupParts): NamedQuery {
+async function keepsPreparedStatements(
+  pipeline: Pipeline,
+  { target, refusals }: StartupParts,
+): Promise<boolean> {
+  if (!refusals.allows(OWN_NAME)) return false;
   const name = newStatementPrefix();
-  return {
-    name,
-    text: OWN_NAME,
-    answered(rows) {
-      const own = rows.find(([known]) => known === name);
-      pooler.keepsStatements ??= own === undefined
-        ? rows.length > 0
-        : own[1] === target.startup["application_name"];
-    },
-  };
-}
-
-/** Sends that test in a request of its own. A pooler that fails it counts as keeping nothing. */
-function testPooler(pipeline: Pipeline, parts: StartupParts): Promise<void> {
-  const query = ownNameQuery(parts);
-  return roundTrip<void>(pipeline, (answered, lost) => {
-    writeNamed(pipeline.writes, query).sync();
-    expectAnswers(pipeline, [query.text], lost, ([step], failure) => {
-      if (failure && isRefusal(failure)) parts.refusals.note(query.text, failure);
-      query.answered(rowsOf(step));
-      answered();
+  const rows = await roundTrip<readonly RawRow[]>(pipeline, (answered, lost) => {
+    pipeline.writes.parse(name, OWN_NAME, []).describe("S", name).bind(name, []).execute(0).close(
+      name,
+    ).sync();
+    expectAnswers(pipeline, [OWN_NAME], lost, ([step], failure) => {
+      if (failure && isRefusal(failure)) refusals.note(OWN_NAME, failure);
+      answered(rowsOf(step));
     });
   });
+  const own = rows.find(([known]) => known === name);
+  return own === undefined ? rows.length > 0 : own[1] === target.startup["application_name"];
 }
 
 /** Sends a further request of the login. */

@@ -9,7 +9,6 @@ import type { Failure } from "../../../../src/model/failure.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 import type { Connection } from "../../../../src/ports/connector.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
-import type { LoginPipelining } from "../connection/startup.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { evictOldest } from "../../../shared/postgres/protocol/evict-oldest.ts";
@@ -52,27 +51,32 @@ function keyOf({ address: { host, port }, database, user, startup }: Target): st
   return [host, port, database, String(user), ...Object.entries(startup).flat()].join("\0");
 }
 
-/** Opens a socket and logs in. Without `ahead` nothing is sent before the login has ended. */
-export type Open = (ahead?: Pick<LoginPipelining, "began" | "expects">) => Promise<Connection>;
+/**
+ * Opens a socket and logs in. `ahead` allows the query that detects a pooler to be sent before authentication ends, and
+ * `ahead.began` is called if it was sent that early. `ahead.isDirect` means that no pooler is expected, so the caller's
+ * statements may be sent early too.
+ */
+export type Open = (
+  ahead?: { readonly began: () => void; readonly isDirect: boolean },
+) => Promise<Connection>;
 
 /**
  * Decides whether to pipeline a login. PostgreSQL accepts queries that are sent before the login completes, but a
- * pooler or proxy may not. The first login pipelines only the query that detects a pooler (the identity query), and a
- * read that shares its Sync. Other statements are pipelined only if the last login reached PostgreSQL directly. If
- * pipelining makes a login fail, it is turned off.
+ * pooler or proxy may not. The first login pipelines only the query that detects a pooler (the identity query). The
+ * caller's statements are pipelined only if the last login reached PostgreSQL directly. If pipelining makes a login
+ * fail, it is turned off.
  */
 class LoginHistory {
   /**
    * The result of earlier logins, which decides how the next login is sent.
    *
-   * - `untried`: the initial state; the identity query and a read are pipelined
-   * - `pooled`: the same, after a login that has found a pooler
+   * - `untried`: the initial state; only the identity query is pipelined
    * - `unknown`: it is no longer known whether pipelining is safe; nothing is pipelined
    * - `direct`: the last login found no pooler; statements are pipelined too
    * - `works`: a pipelined login succeeded; statements are pipelined too
    * - `fails`: pipelining made a login fail; nothing is pipelined
    */
-  #state: "untried" | "pooled" | "unknown" | "direct" | "works" | "fails" = "untried";
+  #state: "untried" | "unknown" | "direct" | "works" | "fails" = "untried";
 
   /** Logs in, pipelined if that is expected to work. `hasTime`: whether the deadline allows a second attempt. */
   async connect(open: Open, hasTime: () => boolean): Promise<Connection> {
@@ -80,12 +84,11 @@ class LoginHistory {
     let hasFailed = false;
     if (before !== "unknown" && before !== "fails") {
       let hasBegun = false;
-      const expects = EXPECTED[before];
+      const isDirect = before !== "untried";
       try {
-        const connection = await open({ began: () => hasBegun = true, expects });
+        const connection = await open({ began: () => hasBegun = true, isDirect });
         if (connection.backend) this.#state = hasBegun ? "works" : "direct";
-        else if (expects === "server") this.#state = "unknown";
-        else if (this.#state === "untried" && connection.isPooled) this.#state = "pooled";
+        else if (isDirect) this.#state = "unknown";
         return connection;
       } catch (error) {
         if (!hasBegun || isRefusal(socketFailure(error))) throw error;
@@ -100,18 +103,11 @@ class LoginHistory {
     const connection = await open();
     if (!connection.backend) this.#state = "unknown";
     else if (this.#state === "unknown") {
-      this.#state = hasFailed && (before === "untried" || before === "pooled") ? "fails" : "direct";
+      this.#state = hasFailed && before === "untried" ? "fails" : "direct";
     }
     return connection;
   }
 }
-
-const EXPECTED = {
-  untried: "anything",
-  pooled: "pooler",
-  direct: "server",
-  works: "server",
-} as const;
 
 /** Whether the login would also have failed without pipelining. 08P01 is `protocol_violation`. */
 function isRefusal({ origin, code }: Failure): boolean {

@@ -6,7 +6,7 @@
 
 import { Descriptions } from "../connection/statements/descriptions.ts";
 import { ConnectDeadline } from "../../../shared/postgres/connecting/connect-deadline.ts";
-import type { Connection, ConnectOptions, EarlySender } from "../../../../src/ports/connector.ts";
+import type { Connection, ConnectOptions } from "../../../../src/ports/connector.ts";
 import { Refusals } from "../../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../../shared/postgres/admin/replication-lag.ts";
 import { accountOf } from "../../../shared/postgres/config/environment.ts";
@@ -41,7 +41,7 @@ export function opener(
     const deadline = new ConnectDeadline(options);
     let hasTime = true;
     deadline.onExpiry(() => hasTime = false);
-    const sendEarly: EarlySender | undefined = options.sendEarly;
+    const { sendEarly } = options;
     try {
       const resolved = resolve?.(target) ?? target;
       const account = accountOf(await logins.next(resolved, deadline), resolved.database);
@@ -61,9 +61,8 @@ export function opener(
         socket.on("data", deadline.onProgress);
         deadline.onExpiry((failure) => opened.end(failure));
         try {
-          const maySend = ahead?.expects === "server" || sendEarly?.knowsPoolers === true;
-          const send = maySend ? sendEarly && (() => sendEarly(opened)) : undefined;
-          await opened.login(ahead && { ...ahead, sendEarly: send }, options.asksRole);
+          const send = ahead?.isDirect ? sendEarly && (() => sendEarly(opened)) : undefined;
+          await opened.login(ahead && { began: ahead.began, sendEarly: send }, options.asksRole);
           return opened;
         } catch (error) {
           const failure = socketFailure(error);

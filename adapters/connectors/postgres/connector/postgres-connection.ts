@@ -22,7 +22,6 @@ import type { AbandonedStatement } from "../connection/cancel.ts";
 import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
-import { sendFirstRead } from "../connection/statements/first-read.ts";
 import { runOnHeldSession } from "../connection/statements/held-session.ts";
 import { continuePortal } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
@@ -85,8 +84,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   readonly #pipeline: Pipeline;
   readonly #sender: StatementSender;
   #defersWatch = false;
-  /** Whether the login may meet a pooler, and takes a read all the same. */
-  #offersFirstRead = false;
 
   constructor(parts: ConnectionParts) {
     super({
@@ -132,10 +129,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   get wasLostWhileIdle(): boolean {
     return this.#defersWatch && this.#pipeline.endedWhileIdle;
-  }
-
-  get takesOnlyRead(): boolean {
-    return this.#offersFirstRead && this.#pipeline.state === "startup";
   }
 
   get toldRole(): Role | undefined {
@@ -199,7 +192,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const pipeline = this.#pipeline;
     if (pipeline.state === "ended") throw alreadyEndedFailure(pipeline.endedBy);
     const { descriptions, refusals, lags } = this.#parts;
-    this.#offersFirstRead = pipelining?.expects !== "server";
     const role = asksRole
       ? firstRoleQuery(refusals, asksRole === "full" ? lags : undefined)
       : undefined;
@@ -228,7 +220,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (transfer?.kind === "fetch" || transfer?.kind === "close") {
       return continuePortal(this.#pipeline, transfer, options);
     }
-    if (this.takesOnlyRead) return this.#runWithLogin(new Step(text, params, options));
     const check = this.takeCheck();
     const { readOnly, prepare, protocol } = options;
     // A simple query cannot share a request with the check of the replica's WAL position.
@@ -366,23 +357,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     // `startup` is allowed for the statements that `ConnectOptions.sendEarly` pipelines with the login.
     if (state !== "open" && state !== "startup") throw alreadyEndedFailure(endedBy);
     if (state === "open" && last) throw busy();
-    if (this.takesOnlyRead) throw notRun("usable");
     const problem = textProblem(text) ?? parameterProblem(step.params);
     if (problem) throw problem;
     return step;
-  }
-
-  #runWithLogin<R>(step: Step): Promise<Answer<R>> {
-    return new Promise((resolve, reject) => {
-      const problem = textProblem(step.text) ?? parameterProblem(step.params);
-      if (problem || this.positionCheck) return reject(problem ?? notRun("usable"));
-      // The row type is the caller's claim, and cannot be checked.
-      sendFirstRead(
-        this.#sender,
-        step,
-        (failure) => failure ? reject(failure) : resolve(step.answer as Answer<R>),
-      );
-    });
   }
 
   #pipelineReadOnly(step: Step, receiver: port.PipelineReceiver): boolean {

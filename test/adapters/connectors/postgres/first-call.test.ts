@@ -8,7 +8,6 @@ import {
   type Cluster,
   startCluster,
   startPooler,
-  until,
   whyNoCluster,
 } from "../../../support/cluster/mod.ts";
 import { COUNTERS, type Job, JOBS } from "../../../system/workerd/round-trips-jobs.ts";
@@ -77,7 +76,8 @@ describe.skipIf(missing)(`the first call ${missing ?? ""}`, () => {
     await using pooler = await startPooler(cluster, { mode: "transaction" });
     const { session, trips, role } = await request(pooler);
     expect((await session.query("select 1 as n")).rows).toEqual([{ n: 1 }]);
-    expect([trips.count, trips.connections, role()]).toEqual([3, 1, "primary"]);
+    // One more finds out whether the pooler keeps prepared statements.
+    expect([trips.count, trips.connections, role()]).toEqual([5, 1, "primary"]);
   });
 
   test.each(["pg_control_system()", "ts_stat(text)", "pg_postmaster_start_time()"])(
@@ -89,8 +89,7 @@ describe.skipIf(missing)(`the first call ${missing ?? ""}`, () => {
       });
       const { session, trips, role } = await request(cluster.primary);
       expect((await session.query("select 1 as n")).rows).toEqual([{ n: 1 }]);
-      await until(() => role() === "primary", { what: "the check that follows the read" });
-      expect(trips.connections).toBe(1);
+      expect([trips.connections, role()]).toEqual([1, "primary"]);
       const refusals = cluster.primary.tail(1_000).split(
         `denied for function ${name.split("(")[0]}`,
       );
