@@ -187,14 +187,17 @@ test.skipIf(whyNoCluster()).each([["plain", 3], ["naïve", 4]])(
   },
 );
 
-test.skipIf(whyNoCluster())("a first read tries a refused password once", async () => {
-  await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
-  const url = Object.assign(new URL(cluster.primary.url()), { password: "wrong" }).href;
-  const { request, lines } = await isolate(url);
-  await expect(request(read)).rejects.toMatchObject({
-    code: "UNAVAILABLE",
-    sqlState: "28P01",
-    executed: "no",
-  });
-  expect(lines.map(({ count }) => count)).toEqual([3]);
-});
+test.skipIf(whyNoCluster()).each([{}, { buffer: { windowMs: 2_000 } }])(
+  "a first read tries a refused password once, with the options %j",
+  async (options) => {
+    await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
+    const url = Object.assign(new URL(cluster.primary.url()), { password: "wrong" }).href;
+    const { request, lines } = await isolate(url, options);
+    await expect(request(read)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      sqlState: "28P01",
+      executed: "no",
+    });
+    expect(lines.map(({ count }) => count)).toEqual([3]);
+  },
+);
