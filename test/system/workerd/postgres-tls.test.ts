@@ -41,10 +41,10 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
     rmSync(folder, { recursive: true, force: true });
   });
 
-  async function run(options: object, url: string = cluster.primary.url()): Promise<Told> {
+  async function run(options: object, url = cluster.primary.url(), worker = place): Promise<Told> {
     const order = { url, do: "run", text: IS_ENCRYPTED, options };
     const body = JSON.stringify(order);
-    return await (await place.fetch("/request", { method: "POST", body })).json() as Told;
+    return await (await worker.fetch("/request", { method: "POST", body })).json() as Told;
   }
 
   test.each(["prefer", "require", "verify-ca", "verify-full"])(
@@ -77,6 +77,32 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
       expect(place.takeLogs().join()).toContain("invalid peer certificate");
     },
   );
+
+  // Local workerd rejects in `startTls`. A deployed Worker opens the socket, and fails its streams (porsager/postgres#1213).
+  test("a handshake that fails at the first write has the same advice", async () => {
+    const deployed = `{ const builtin = process.getBuiltinModule;
+      const fail = () => Promise.reject(new Error("TLS Handshake Failed."));
+      const startTls = () => ({
+        opened: Promise.resolve(), closed: new Promise(() => {}), close: async () => {},
+        readable: new ReadableStream({ type: "bytes" }), writable: new WritableStream({ write: fail }),
+      });
+      process.getBuiltinModule = (name) => name === "cloudflare:sockets"
+        ? { connect: (...args) => ({ ...builtin(name).connect(...args), startTls }) }
+        : builtin(name); }`;
+    const { startWorkerd } = await import("./workerd.ts");
+    const entry = new URL("postgres-worker.ts", import.meta.url);
+    await using worker = await startWorkerd({
+      entry: { text: await bundlePublished(entry, { banner: { js: deployed } }) },
+      objects: ["Keeper"],
+    });
+    expect(await run({ tls: "require" }, cluster.primary.url(), worker)).toMatchObject({
+      error: {
+        ...UNREACHED,
+        code: "TLS_HANDSHAKE",
+        message: expect.stringContaining("use Hyperdrive"),
+      },
+    });
+  });
 
   test("connect() warns once that ca neither narrows nor widens the trust", async () => {
     expect(await run({ tls: { ca: PRIVATE_CA } })).toMatchObject({

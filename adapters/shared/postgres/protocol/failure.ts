@@ -18,6 +18,9 @@ import type { Notice } from "../../../../src/ports/connector.ts";
 import { requestLimit } from "../../runtimes/request-limit.ts";
 import { isFatal, type ServerFields } from "./error-fields.ts";
 
+const UNTRUSTED_IN_WORKER =
+  "The TLS handshake failed. Workers trust public certificate authorities and this host's name only: for a private authority use Hyperdrive";
+
 /** The message for each system or driver code of a broken connection. */
 const MESSAGES: Readonly<Record<string, string>> = {
   CONNECTION_CLOSED: "The server closed the connection",
@@ -34,8 +37,9 @@ const MESSAGES: Readonly<Record<string, string>> = {
   ENOTFOUND: "The server's name is not known",
   ENOENT: "The socket file does not exist",
   EAI_AGAIN: "The DNS lookup failed",
-  TLS_HANDSHAKE:
-    "The TLS handshake failed. Workers trust public certificate authorities and this host's name only: for a private authority use Hyperdrive",
+  TLS_HANDSHAKE: UNTRUSTED_IN_WORKER,
+  // The code of postgres.js 4.
+  TLS_HANDSHAKE_FAILED: UNTRUSTED_IN_WORKER,
   ERR_OPTION_NOT_IMPLEMENTED:
     "This runtime lacks one of the TLS options. Workers always check the certificate: leave the options out",
   PROTOCOL: "The response is not PostgreSQL's protocol",
@@ -81,6 +85,8 @@ export function socketFailure(error: unknown, phase: FailurePhase = "connecting"
   if (code === undefined) {
     // Deno and workerd give some errors only a message, and no code.
     const message = messageOf(error);
+    // A deployed Worker reports an untrusted certificate at the first write, not in `startTls` (porsager/postgres#1213).
+    if (message.includes("TLS Handshake Failed")) return connectionFailure("TLS_HANDSHAKE", phase);
     return requestLimit(error) ??
       new Failure({ origin: "network", phase, message, connection: "broken" });
   }
