@@ -7,7 +7,7 @@
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { CallClient, CallScope } from "./state.ts";
 import { pollWhile } from "../async/wait.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
+import { POLL_MS } from "../time/poll-pause.ts";
 
 /** One of them, in Workers: its request may be cut off, and then it must not be counted any more. */
 export interface RunningCall extends WatchedWork {

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ConnectSlotsOf } from "../ports/connect-slots.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "../exactly-once/state.ts";
 import type { Settings } from "./settings.ts";
 import type { ClientUse } from "../health/state.ts";
@@ -37,6 +38,8 @@ export interface ClientState extends ExactlyOnceClient {
   /** Set with the first call, which starts the background tasks. */
   usage: Usage | undefined;
   suspension: Suspension | undefined;
+  /** The slots of its pools, where those belong to one Durable Object. Each request has its own. */
+  readonly connectSlots: ConnectSlotsOf | undefined;
   /** Idle connections do not keep the process alive, whatever `pool.allowExitOnIdle` says. */
   unrefsIdle: boolean;
   /** Replaces the default of `pool.max`: `holdfast/pg` was given a larger `max`. */

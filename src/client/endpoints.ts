@@ -4,6 +4,8 @@
  * @module
  */
 
+import { Heartbeat } from "./heartbeat.ts";
+import type { ConnectSlotsOf } from "../ports/connect-slots.ts";
 import { closedCircuit } from "../health/rules/circuit-breaker.ts";
 import { fullLimit } from "../health/rules/concurrency-limit.ts";
 import { noOutliers } from "../health/rules/outlier-detection.ts";
@@ -94,6 +96,7 @@ export function createClientState(
     over: false,
     cancels: runtime.persistentIO ? new Set() : new NoCuts(),
     requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(runtime.clock),
+    connectSlots: runtime.persistentIO ? connectSlotsOf(runtime) : undefined,
     running: 0,
     failedCalls: 0,
     onIdle: undefined,
@@ -118,6 +121,13 @@ export function createClientState(
   if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
   for (const config of configs) addEndpoint(client, config, configs.length === 1);
   return client;
+}
+
+/** For a client that is one Durable Object's own. */
+function connectSlotsOf({ connectSlots, clock }: Runtime): ConnectSlotsOf | undefined {
+  if (!connectSlots) return undefined;
+  const sections = new Heartbeat(clock, () => {});
+  return connectSlots((task) => sections.ifInside(task));
 }
 
 /**
@@ -174,6 +184,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
         invocation: () => client.runtime.invocation?.(),
         outsideRequest: client.runtime.outsideRequest,
         offset: random(),
+        slots: client.connectSlots?.(declared.id, client.endpoints),
       },
       {
         ...limits,

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ConnectSlotsOf } from "../ports/connect-slots.ts";
 import { UsageError } from "../errors.ts";
 import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Connector } from "../ports/connector.ts";
@@ -49,6 +50,7 @@ export class RequestScope implements IoScope {
   subscriptions: Subscriptions | undefined;
   isClosing = false;
   readonly #pools = new Map<EndpointState, RequestPool>();
+  readonly #slotsOf: ConnectSlotsOf | undefined;
   readonly #list: ScopeList | undefined;
   /** The sessions that use it and were not closed. A Durable Object's scope outlives any number of them. */
   readonly #sessions = new WeakSet<object>();
@@ -61,6 +63,7 @@ export class RequestScope implements IoScope {
     this.#list = list;
     this.heartbeat = list ? new Heartbeat(client.runtime.clock, () => this.#beat(list)) : undefined;
     this.isHere = requestCheck(client.runtime);
+    this.#slotsOf = client.runtime.connectSlots?.((task) => this.heartbeat?.ifInside(task));
   }
 
   /** Whether a call that is made now may run in it. */
@@ -98,12 +101,6 @@ export class RequestScope implements IoScope {
 
   detach(work: (scope: this) => Promise<void>): void {
     this.keep(inOwnScope(this.client, (scope) => work(scope as this)));
-  }
-
-  awaitFetchQueue(since: number): Promise<boolean> | undefined {
-    // New calls of a Durable Object can keep the queue full for ever.
-    const limitAt = since + this.client.settings.execution.timeout.queryMs;
-    return this.#queuesFetches ? this.#pollFetchQueue(limitAt) : undefined;
   }
 
   /** Counts a session among its users. */
@@ -167,13 +164,8 @@ export class RequestScope implements IoScope {
       [...this.#pools.values()].some(({ permits }) => permits.inUse + permits.waiting > 0);
   }
 
-  async #pollFetchQueue(limitAt: number): Promise<boolean> {
-    const isAwaited = (): boolean => this.#queuesFetches && this.runtime.clock.now() < limitAt;
-    return await pollWhile(this, POLL_MS, isAwaited) && !this.#queuesFetches;
-  }
-
   /** A pinned connection does not count: it may be idle, or be an open WebSocket. */
-  get #queuesFetches(): boolean {
+  get queuesFetches(): boolean {
     let pending = 0;
     for (const [{ connector }, { leases }] of this.#pools) {
       if (!usesFetch(connector)) continue;
@@ -185,8 +177,8 @@ export class RequestScope implements IoScope {
   }
 
   #maxOf({ serviceTimes, connector }: EndpointState): number {
-    // A fetch has no login that a shared connection would save. But if a frozen server held all pending fetches, no call
-    // could reach another one.
+    // A fetch has no login that a shared connection would save. But calls that wait here are unsent, and can move to
+    // another server.
     const maxFetches = this.client.endpoints.size > 1 ? MAX_PENDING_FETCHES - 1 : Infinity;
     const perSession = usesFetch(connector) ? maxFetches : MAX_CONNECTIONS_PER_ENDPOINT;
     // The calls of a Durable Object make a session each, and must not wait for the connections of one.
@@ -210,6 +202,7 @@ export class RequestScope implements IoScope {
         keeps: endpoint.connector.transport === "socket",
         offset: random(),
         counts: endpoint.pool.counts,
+        slots: this.#slotsOf?.(endpoint.id, this.client.endpoints),
         waitUntil: (work) => keepAlive(this.waitUntil, work),
         max: () => endpoint.serviceTimes.limits.max,
         sections: this.heartbeat,

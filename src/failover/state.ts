@@ -160,7 +160,7 @@ export interface PollingCall {
   readonly leastMs: number;
   /** Whether the request's first waiting call polls for it. */
   isPolledFor: boolean;
-  /** Whether a probe that it began has failed since its last poll. */
+  /** Whether a slow probe that it began has failed since its last poll. */
   hasProbeFailed: boolean;
   /** Ends its pause. Only its own request may call this. */
   wake: (() => void) | undefined;

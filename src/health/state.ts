@@ -59,6 +59,7 @@ export interface OutlierSettings extends OutlierOptions {
 
 /** The settings that this folder reads, and those of the folders below. */
 export interface HealthSettings extends TopologySettings {
+  readonly execution: { readonly timeout: { readonly queryMs: number } };
   readonly readPreference: ReadPreference;
   readonly circuit: CircuitOptions;
   readonly buffer: { readonly waitsForRecovery: boolean };
@@ -308,11 +309,8 @@ export interface HealthScope extends TopologyScope {
   poolOf(endpoint: HealthEndpoint): Pool;
   /** Runs work that goes on after the request has closed its connections. The work never rejects. */
   detach(work: (scope: this) => Promise<void>): void;
-  /**
-   * Waits while the platform queues the request's fetches, for at most a call's timeout from `since`, and resolves to
-   * whether that has ended. `undefined`: it queues none.
-   */
-  awaitFetchQueue?(since: number): Promise<boolean> | undefined;
+  /** Whether so many statements are unanswered that the platform queues the request's further fetches. */
+  readonly queuesFetches?: boolean;
 }
 
 /** A call under way, as far as this folder and those below know it. */

@@ -6,6 +6,7 @@
 
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import { pollWhile, type Waiting } from "../async/wait.ts";
+import { POLL_MS } from "../time/poll-pause.ts";
 import { type AlertChange } from "./rules/alerts.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
 import { sum as sumOf } from "./rules/alert-metrics.ts";
@@ -45,8 +46,6 @@ export interface AlertStats extends Deliveries {
 export function isDelivering({ deliveries, claims }: AlertQueues): boolean {
   return claims?.isBusy === true || deliveries.some(({ isBusy }) => isBusy);
 }
-
-const POLL_MS = 10;
 
 type Deliverer = Waiting & {
   readonly alerting: AlertQueues;

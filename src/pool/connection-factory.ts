@@ -239,7 +239,7 @@ export class ConnectionFactory {
   /** Opens one connection, whatever the limits are. Never rejects. */
   async connect(because: ConnectReason = this.#reason()): Promise<void> {
     const host = this.#host;
-    const { clock, permits, generation, counts } = host;
+    const { clock, permits, generation, counts, slots } = host;
     const cancelled = this.#cancelled;
     permits.connecting++;
     const askedAt = clock.now();
@@ -250,7 +250,7 @@ export class ConnectionFactory {
       const onProgress = (): void => {
         host.progressAt = clock.now();
       };
-      const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress };
+      const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress, slots };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
       early?.end();
       permits.connecting--;

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../ports/connect-slots.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -26,6 +27,7 @@ export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
   readonly asksRole?: boolean | "full" | undefined;
   readonly isForCall?: boolean;
+  readonly slots?: ConnectSlots | undefined;
   readonly onProgress?: () => void;
 }
 
@@ -41,12 +43,13 @@ export function connectLimitMs(
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
 export async function openConnection(
   connector: Connector,
-  { counts, asksRole, isForCall, onProgress, ...bound }: ConnectBound,
+  { counts, asksRole, isForCall, onProgress, slots, ...bound }: ConnectBound,
   waitUntil?: (work: Promise<unknown>) => void,
   sendEarly?: ConnectOptions["sendEarly"],
 ): Promise<Connection> {
   const timeoutMs = bound.limitMs;
-  const options = waitUntil === undefined ? { timeoutMs } : { timeoutMs, waitUntil };
+  const given = waitUntil === undefined ? { timeoutMs } : { timeoutMs, waitUntil };
+  const options = slots ? { ...given, slots } : given;
   // Over HTTP each call connects.
   if ((connector.connect as ImmediateConnect).isImmediate) {
     return await connector.connect(options);

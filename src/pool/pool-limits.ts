@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../ports/connect-slots.ts";
 import type { PermitLimits } from "./rules/permits.ts";
 import type { CloseReason, ConnectReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
@@ -58,6 +59,8 @@ export interface PoolEnvironment {
   readonly offset: number;
   /** The counters to use. Absent: the pool has its own. */
   readonly counts?: PoolCounts;
+  /** Where the platform limits pending connects. */
+  readonly slots?: ConnectSlots | undefined;
 }
 
 /** What the pool reports to its owner. */

@@ -57,6 +57,7 @@ export class Pool implements PoolParts {
   readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
   readonly outsideRequest: PoolEnvironment["outsideRequest"];
+  readonly slots: PoolEnvironment["slots"];
   readonly keeps: boolean;
   readonly offset: number;
   readonly limits: PoolLimits;
@@ -85,6 +86,7 @@ export class Pool implements PoolParts {
   constructor(connector: Connector, place: PoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     this.clock = place.clock;
     this.outsideRequest = place.outsideRequest;
+    this.slots = place.slots;
     this.keeps = place.keeps;
     this.offset = place.offset;
     this.limits = limits;

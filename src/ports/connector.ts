@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "./connect-slots.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
@@ -398,6 +399,8 @@ export interface ConnectOptions {
   readonly asksRole?: boolean | "full";
   /** @internal A call waits for this health check, which may therefore use the credentials of that caller. */
   readonly isForCall?: boolean;
+  /** @internal Where the platform limits pending connects: one is to be taken for each connect and fetch. */
+  readonly slots?: ConnectSlots | undefined;
   /** @internal To be called when the socket is asked for, and whenever the server answers a step of the connect. */
   readonly onProgress?: () => void;
 }

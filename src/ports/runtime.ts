@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlotsOf } from "./connect-slots.ts";
 import type { Instances } from "./instances.ts";
 import type { Signer } from "./signer.ts";
 
@@ -76,6 +77,12 @@ export interface Runtime {
    * outside of any request. Absent: requests cannot be told apart, or connections belong to none.
    */
   readonly here?: () => () => boolean;
+  /**
+   * @internal Creates the slots of one scope, where the platform limits a request's pending connects.
+   *
+   * @param ifHeldUp runs its task a while later, if the caller is in a critical section that still lasts then
+   */
+  readonly connectSlots?: (ifHeldUp?: (task: () => void) => void) => ConnectSlotsOf;
   /** @internal Keeps the running request alive until `work` is done, for a session that was given no `ctx`. */
   readonly waitUntil?: (work: Promise<unknown>) => void;
   /**

@@ -6,7 +6,7 @@
  */
 
 import { pollWhile } from "../async/wait.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
+import { POLL_MS } from "../time/poll-pause.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isStoreWell, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";

@@ -32,7 +32,7 @@ import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
 import { pollWhile, wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
+import { POLL_MS } from "../time/poll-pause.ts";
 import { hasDoubtedRole } from "../topology/presumed-primary.ts";
 import { answeredCallAt } from "../topology/last-answer.ts";
 

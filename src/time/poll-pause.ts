@@ -5,6 +5,8 @@
  * @module
  */
 
+/** The shortest time between two reads of what another request may have changed (our choice). */
+export const POLL_MS = 10;
 /** A wait is polled at its shortest pause for this long. Most restarts and promotions are over by then (our choice). */
 const EAGER_MS = 1_000;
 /** After that, its end is noticed at most this share of its length too late, and at most `MAX_POLL_MS` (our choices). */

@@ -95,7 +95,7 @@ export class NeonConnection extends HealthChecks implements Connection {
   readonly #parts: NeonConnectionParts;
   #settings: LocalSettings | undefined;
   #holder: SessionHolder | undefined;
-  readonly #slot = new RequestSlot();
+  readonly #slot: RequestSlot;
   #secrets: Secrets | undefined;
   #isHealthCheck = false;
 
@@ -107,6 +107,7 @@ export class NeonConnection extends HealthChecks implements Connection {
       destroy: () => this.destroy(),
     }, parts.memory);
     this.#parts = parts;
+    this.#slot = new RequestSlot(parts.options.slots);
     this.#secrets = parts.secrets;
   }
 
@@ -262,8 +263,8 @@ export class NeonConnection extends HealthChecks implements Connection {
           statements: [...setting, ...statements].map(encodeOne),
           terms,
         }),
-        async (batch, { abort }, secrets) => {
-          const answers = await runHttpBatch(target, secrets, batch, abort.signal);
+        async (batch, running, secrets) => {
+          const answers = await runHttpBatch(target, secrets, batch, running);
           preamble?.verify(answers);
           return answers.slice(batch.ahead.length + setting.length)
             .map((one, at) => withValues(one, target.types, { ...options, limit: limit?.at(at) }));
@@ -360,10 +361,10 @@ export class NeonConnection extends HealthChecks implements Connection {
     if (this.#holder === undefined && !statement.needsSession) {
       if (statement.readOnly) {
         const batch = { statements: [statement], terms: READ_ONLY };
-        return await runHttpBatch(target, secrets, batch, running.abort.signal);
+        return await runHttpBatch(target, secrets, batch, running);
       }
       try {
-        return [await runHttpQuery(target, secrets, statement, running.abort.signal)];
+        return [await runHttpQuery(target, secrets, statement, running)];
       } catch (error) {
         if (!cannotRunInTransaction(error, target)) throw error;
       }

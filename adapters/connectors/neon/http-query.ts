@@ -6,6 +6,7 @@
  * @module
  */
 
+import type { RunningRequest } from "../../shared/fetch/request-slot.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
 import type { RowReader } from "./values.ts";
 import type { Answer, Field } from "../../../src/model/result.ts";
@@ -31,21 +32,21 @@ export interface EncodedStatement {
   readonly readRows?: ((fields: readonly Field[]) => RowReader) | undefined;
 }
 
-/** Runs one statement. Rejects only with a `Failure`. Aborting `signal` makes Neon cancel the statement. */
+/** Runs one statement. Rejects only with a `Failure`. Aborting the request makes Neon cancel the statement. */
 export async function runHttpQuery(
   target: NeonTarget,
   secrets: Secrets,
   statement: EncodedStatement,
-  signal: AbortSignal,
+  running: RunningRequest,
 ): Promise<Answer> {
   const { text, params, isInternal, limit } = statement;
   if (target.startup !== undefined && !isInternal) {
     const batch = { statements: [statement], terms: NO_TERMS };
-    const [answer] = await runHttpBatch(target, secrets, batch, signal);
+    const [answer] = await runHttpBatch(target, secrets, batch, running);
     return answer as Answer; // A batch returns one result per statement.
   }
   const body = { query: text, params };
-  return parseResult(await send(target, secrets, { body, signal, isInternal, limit }));
+  return parseResult(await send(target, secrets, { body, running, isInternal, limit }));
 }
 
 /** Runs several statements in one request. Neon wraps them in a transaction and commits before it responds. */
@@ -58,7 +59,7 @@ export async function runHttpBatch(
     readonly statements: readonly EncodedStatement[];
     readonly terms: TransactionTerms;
   },
-  signal: AbortSignal,
+  running: RunningRequest,
 ): Promise<readonly Answer[]> {
   const startup = target.startup?.terms;
   const settings = settingsOf(target);
@@ -72,7 +73,7 @@ export async function runHttpBatch(
     }),
     body: { queries },
     limit: statements.at(-1)?.limit,
-    signal,
+    running,
   });
   const results = batchResults(json, queries.length);
   return [...results.slice(0, ahead.length), ...results.slice(ahead.length + settings.length)]
@@ -108,14 +109,14 @@ interface NeonRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: object;
   readonly limit: ResultLimit | undefined;
-  readonly signal: AbortSignal;
+  readonly running: RunningRequest;
   readonly isInternal?: boolean;
 }
 
 async function send(
   target: NeonTarget,
   secrets: Secrets,
-  { headers, body, signal, isInternal = false, limit }: NeonRequest,
+  { headers, body, running, isInternal = false, limit }: NeonRequest,
 ): Promise<unknown> {
   const { password, authToken } = secrets;
   if (authToken !== undefined && !isToken(authToken)) {
@@ -134,7 +135,8 @@ async function send(
       ...(authToken === undefined ? undefined : { Authorization: `Bearer ${authToken}` }),
       ...headers,
     },
-    signal,
+    signal: running.abort.signal,
+    slots: running.slots,
     body,
     isBackground: isInternal,
   }, limit);

@@ -90,7 +90,8 @@ export class SessionHolder {
     const isCancelling = key !== undefined && cancels.begin(
       // `webSocketOf` cannot throw here, since a session exists. The session is closed only after the cancel request,
       // because a pooler forgets the cancel key when the session ends.
-      () => sendCancel(webSocketOf(target), target.webSocketUrl, key).finally(destroy),
+      () =>
+        sendCancel(webSocketOf(target), target.webSocketUrl, key, options.slots).finally(destroy),
       options.waitUntil,
     );
     if (!isCancelling) destroy();
@@ -104,8 +105,8 @@ export class SessionHolder {
   }
 
   async #open(password: string, signal: AbortSignal): Promise<void> {
-    const { target, facts, options: { timeoutMs } } = this.#parts;
-    const deadline = new ConnectDeadline({ timeoutMs, signal });
+    const { target, facts, options: { timeoutMs, slots } } = this.#parts;
+    const deadline = new ConnectDeadline({ timeoutMs, signal, slots });
     const mayStay = this.#source !== undefined;
     this.session = await openWebSocketSession({ target, facts, password, deadline, mayStay })
       .finally(() => deadline.stop());

@@ -63,6 +63,8 @@ async function logIn(
   isPipelined: boolean,
 ): Promise<WebSocketSession | undefined> {
   const { target, facts, deadline } = login;
+  const slot = deadline.takeSlot("statement");
+  if (slot?.queued) await deadline.race(slot.queued);
   let socket: DriverWebSocket | undefined;
   let session: WebSocketSession | undefined;
   const attempt = new Promise<WebSocketSession | undefined>((resolve, reject) => {
@@ -76,7 +78,10 @@ async function logIn(
       lost: (code, event) => fail(code ?? "CONNECTION_CLOSED", event),
       protocolError: () => fail("PROTOCOL"),
     });
-    opened.addEventListener("open", () => deadline.isReached = true);
+    opened.addEventListener("open", () => {
+      deadline.isReached = true;
+      slot?.release();
+    });
     const client = clientOf(login, Client, opened);
     client.neonConfig.pipelineConnect = isPipelined ? "password" : false;
     const refuse = (error: unknown): void => reject(loginFailure(error));
@@ -105,7 +110,9 @@ async function logIn(
     return result = await deadline.race(attempt);
   } finally {
     stopWatching?.();
+    // Closing a WebSocket cancels its connect (workerd's `api/web-socket.c++`).
     if (result === undefined) socket?.close();
+    slot?.release();
   }
 }
 

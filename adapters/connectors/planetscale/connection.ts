@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { isReparent } from "../../../src/outcomes/vitess.ts";
 import { Failure } from "../../../src/model/failure.ts";
@@ -37,6 +38,7 @@ export interface PlanetscaleConnectionParts {
   readonly sessions: SessionCache;
   readonly healthChecks: PlanetscaleHealthChecks;
   readonly waitUntil: ((work: Promise<unknown>) => void) | undefined;
+  readonly slots: ConnectSlots | undefined;
 }
 
 interface StatementOptions extends DriverOptions {
@@ -63,7 +65,7 @@ export class PlanetscaleConnection implements Connection {
   readonly #parts: PlanetscaleConnectionParts;
   #state: "open" | "closed" | "dead" = "open";
   #fatalFailure: Failure | undefined;
-  readonly #slot = new RequestSlot();
+  readonly #slot: RequestSlot;
   #isBusy = false;
   #session: unknown = null;
   /** The session's state right after the setup statements (`use @replica`). `undefined` if no setup has run. */
@@ -78,6 +80,7 @@ export class PlanetscaleConnection implements Connection {
 
   constructor(parts: PlanetscaleConnectionParts) {
     this.#parts = parts;
+    this.#slot = new RequestSlot(parts.slots);
   }
 
   get usable(): boolean {
@@ -312,7 +315,7 @@ export class PlanetscaleConnection implements Connection {
   async #rollBack(): Promise<void> {
     if (this.#transaction !== "open" || this.#session === null) return;
     this.#transaction = "idle";
-    await rollBack(this.#parts.target, this.#session);
+    await rollBack(this.#parts.target, this.#session, this.#parts.slots);
   }
 }
 

@@ -11,7 +11,7 @@ import { fetchOnce } from "../../shared/fetch/send-once.ts";
 import { fetchFailure, protocolFailure } from "./failure.ts";
 import { statusFailure } from "./http-status.ts";
 import type { PlanetscaleTarget } from "./options.ts";
-import { type PlanetscaleReply, readReply } from "./reply.ts";
+import { type PlanetscaleReply, readReply, stateOf } from "./reply.ts";
 import type { RequestSlot, RunningRequest } from "../../shared/fetch/request-slot.ts";
 import { connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 
@@ -46,6 +46,8 @@ async function post(
       headers: { "Content-Type": "application/json", Authorization: authorization },
       body: { query, session },
       signal: running.abort.signal,
+      slots: running.slots,
+      isInTransaction: running.slots !== undefined && stateOf(session).inTransaction,
       isBackground,
     });
     running.phase = "answering";

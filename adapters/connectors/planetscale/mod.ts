@@ -125,8 +125,8 @@ function connectorTo(
 ): PlanetscaleConnector {
   const sessions = new SessionCache(() => performance.now());
   const healthChecks = new PlanetscaleHealthChecks(target.isReplica);
-  const open = connectLazily(({ waitUntil }) =>
-    new PlanetscaleConnection({ target, sessions, healthChecks, waitUntil })
+  const open = connectLazily(({ waitUntil, slots }) =>
+    new PlanetscaleConnection({ target, sessions, healthChecks, waitUntil, slots })
   );
   Object.assign(open, { isImmediate: true } satisfies ImmediateConnect);
   return {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { execute } from "./http-request.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import { pause } from "../../shared/web/wait.ts";
@@ -18,8 +19,12 @@ const TIMEOUT_MS = 1_000;
 const PAUSES_MS: readonly number[] = [20, 60, 180, 500];
 
 /** Sends ROLLBACK, with retries. Never rejects: if all attempts fail, the server's timeout ends the transaction. */
-export async function rollBack(target: PlanetscaleTarget, session: unknown): Promise<void> {
-  const slot = new RequestSlot();
+export async function rollBack(
+  target: PlanetscaleTarget,
+  session: unknown,
+  slots: ConnectSlots | undefined,
+): Promise<void> {
+  const slot = new RequestSlot(slots);
   const request = { query: "rollback", session, isBackground: true };
   const timer = setTimeout(() => slot.destroy(), TIMEOUT_MS);
   try {

@@ -34,7 +34,14 @@ import { syncWaitWarning } from "../../shared/postgres/protocol/error-fields.ts"
 import { hyperdriveFailure } from "../../shared/postgres/protocol/hyperdrive-errors.ts";
 import { textProblem } from "../../shared/postgres/protocol/unsendable.ts";
 import { typeQuery } from "../../shared/postgres/types/user-defined-types.ts";
-import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } from "./instance.ts";
+import {
+  endAtOnce,
+  failureOf,
+  fieldsOf,
+  followSocket,
+  newInstance,
+  type PostgresJsTarget,
+} from "./instance.ts";
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
 import { isPreparable } from "../../shared/postgres/sql/preparable.ts";
@@ -57,6 +64,8 @@ export interface PostgresJsConnectionParts {
   readonly timeoutMs: number;
   readonly memory: HealthCheckState;
   readonly isHyperdrive: boolean;
+  /** Called when the socket's connect is no longer pending, also after `destroy`. */
+  readonly onConnectEnded: (() => void) | undefined;
   /** Terminates a backend process through another connection, in the background. */
   readonly endSession: (process: BackendProcess) => void;
 }
@@ -107,6 +116,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       ...this.#values.options,
       connect_timeout: target.options.connect_timeout ?? timeoutMs / 1000,
       onclose: (_id: number, error?: unknown) => {
+        parts.onConnectEnded?.();
         this.#fail(failureOf(error ?? connectionFailure("CONNECTION_CLOSED", "sent"), "sent"));
       },
       onparameter: (name: string, value: string) => {
@@ -118,6 +128,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
         ignoreErrors(() => this.onNotification?.({ channel, payload, processId }));
       },
     });
+    if (parts.onConnectEnded) followSocket(this.#instance, parts.onConnectEnded);
     this.#values.addSerializers(this.#instance);
     this.#settings = new LocalSettings(this.internal, memory.refusals);
   }

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ConnectSlot } from "../../../src/ports/connect-slots.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
@@ -67,17 +68,22 @@ function connectTo(given: PostgresJsTarget): Connector["connect"] {
   const memory = { lags: new Lags(), refusals: new Refusals() };
   const cancels = new Cancels();
   const isHyperdrive = isBehindHyperdrive(given);
+  const address = serverAddressOf(given)?.hosts.join();
   if (isHyperdrive) warnOfCache(given.options);
   return async (options) => {
     if (options.signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
     const deadline = new ConnectDeadline(options);
     let connection: PostgresJsConnection | undefined;
+    let slot: ConnectSlot | undefined;
     try {
       // postgres.js calls `Math.random` for a new connection, which Next.js allows only in a later task.
       if (mayPrerender()) await deadline.race(pause(1));
       const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);
       const target = await withPassword({ ...given, url }, deadline);
+      slot = deadline.takeSlot("socket", address);
+      if (slot?.queued) await deadline.race(slot.queued);
       connection = new PostgresJsConnection({
+        onConnectEnded: slot && (() => slot?.release()),
         target,
         timeoutMs: options.timeoutMs,
         memory,
@@ -86,10 +92,14 @@ function connectTo(given: PostgresJsTarget): Connector["connect"] {
           cancels.begin(() => endSession(target, process), options.waitUntil),
       });
       await deadline.race(connection.open());
+      slot?.release();
       return connection;
     } catch (error) {
       connection?.destroy();
-      throw failureOf(error, "connecting");
+      const failure = failureOf(error, "connecting");
+      if (failure.code === "CONNECT_TIMEOUT" || failure.code === "ABORT_ERR") slot?.abandon();
+      else slot?.release();
+      throw failure;
     } finally {
       deadline.stop();
     }

@@ -66,6 +66,23 @@ export function newInstance(
   return url === undefined ? driver(all) : driver(url, all);
 }
 
+/**
+ * Calls `onEnded` when postgres.js 4 has opened its socket in a Worker, or has failed to. After `end()` in a login, it does
+ * not call `onclose` as version 3 does.
+ */
+export function followSocket(sql: postgres.Sql, onEnded: () => void): void {
+  const options = sql.options as { socket?: (...args: unknown[]) => unknown };
+  const { socket } = options;
+  if (socket === undefined || !("batch" in sql)) return;
+  options.socket = async (...args) => {
+    try {
+      return await socket(...args);
+    } finally {
+      onEnded();
+    }
+  };
+}
+
 /** Closes an instance without waiting for the server. Never rejects. */
 export function endAtOnce(sql: postgres.Sql): Promise<void> {
   return sql.end({ timeout: 0 }).catch(() => {});

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import {
@@ -40,9 +41,10 @@ export class RemoteConnection implements Connection {
   readonly toldRole = undefined;
   readonly #target: RemoteTarget;
   readonly #remoteRole: RemoteRole;
-  readonly #slot = new RequestSlot();
+  readonly #slot: RequestSlot;
 
-  constructor(target: RemoteTarget, remoteRole: RemoteRole) {
+  constructor(target: RemoteTarget, remoteRole: RemoteRole, slots: ConnectSlots | undefined) {
+    this.#slot = new RequestSlot(slots);
     this.#target = target;
     this.#remoteRole = remoteRole;
   }
@@ -144,7 +146,7 @@ export class RemoteConnection implements Connection {
   #start<T>(prepare: () => RemoteRequest, read: (json: unknown) => T): Promise<T> {
     return this.#slot.start(
       prepare,
-      (request, { abort }) => sendRequest(this.#target, request, abort.signal).then(read),
+      (request, running) => sendRequest(this.#target, request, running).then(read),
     );
   }
 }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { RunningRequest } from "../../shared/fetch/request-slot.ts";
 import { invalidResponse } from "../../shared/fetch/no-response.ts";
 import { fetchText } from "../../shared/fetch/send-once.ts";
 import type { RemoteTarget } from "./options.ts";
@@ -17,11 +18,11 @@ export interface RemoteRequest {
   readonly body?: object;
 }
 
-/** Resolves to the parsed JSON response. Rejects only with a `Failure`. `signal` aborts the request. */
+/** Resolves to the parsed JSON response. Rejects only with a `Failure`. */
 export async function sendRequest(
   { base, token, fetch: customFetch }: RemoteTarget,
   { path, body }: RemoteRequest,
-  signal: AbortSignal,
+  { abort, slots }: RunningRequest,
 ): Promise<unknown> {
   const [response, text] = await fetchText({
     url: base + path,
@@ -31,7 +32,8 @@ export async function sendRequest(
       Authorization: `Bearer ${token}`,
       ...(body === undefined ? {} : { "Content-Type": "application/json" }),
     },
-    signal,
+    signal: abort.signal,
+    slots,
     body,
     // A request without a body is a health check.
     isBackground: body === undefined,

@@ -66,7 +66,7 @@ export function remote(options: RemoteOptions): RemoteConnector {
 
 function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]): RemoteConnector {
   const remoteRole = new RemoteRole();
-  const open = connectLazily(() => new RemoteConnection(target, remoteRole));
+  const open = connectLazily(({ slots }) => new RemoteConnection(target, remoteRole, slots));
   return {
     name: "remote",
     dialect: target.dialect,

@@ -10,7 +10,6 @@
  * @module
  */
 
-import { ALARM_INTERVAL_MS } from "../../../src/health/rules/probe-schedule.ts";
 import { EVERY_OPTION } from "../../../src/options/every-option.ts";
 import { due } from "../../../src/sharing/rules/due.ts";
 import { snapshotOf, syncPaceMs } from "../../../src/sharing/rules/snapshot.ts";
@@ -48,6 +47,8 @@ const IDLE_AFTER_MS = 60_000;
 const URGENT_CHECK_DELAY_MS = 20;
 /** The minimum interval between the urgent health checks that failure reports trigger. */
 const URGENT_CHECK_INTERVAL_MS = 1_000;
+/** In an outage a sync goes with each health check. Only after this long without one does it get an alarm of its own. */
+const OUTAGE_SYNC_MS = 2_000;
 
 /** The dependencies of a `Coordinator`. */
 export interface CoordinatorParts {
@@ -228,8 +229,7 @@ export class Coordinator {
       : this.#lastReportAt > this.#lastCheckAt;
     const isBusy = syncPaceMs(cluster, now, this.#rules) < this.#rules.quietSyncMs;
     if (isBusy || (isUsed && this.#probes)) {
-      // In an outage the health checks wake the object, and a sync goes with each of them.
-      const busySyncMs = Math.max(this.#rules.busySyncMs, this.#probes ? ALARM_INTERVAL_MS : 0);
+      const busySyncMs = Math.max(this.#rules.busySyncMs, this.#probes ? OUTAGE_SYNC_MS : 0);
       soonest.push(due(cluster, now, { ...this.#rules, busySyncMs }).wakeInMs ?? Infinity);
       if (this.#probes) {
         soonest.push(

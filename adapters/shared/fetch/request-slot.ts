@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import {
   alreadyEndedFailure,
@@ -18,6 +19,7 @@ export interface RunningRequest {
   /** `connecting` while the sender waits for something else, such as credentials: nothing has been sent yet. */
   phase: FailurePhase;
   readonly abort: AbortController;
+  readonly slots: ConnectSlots | undefined;
   readonly reject: (failure: Failure) => void;
 }
 
@@ -27,6 +29,12 @@ export class RequestSlot {
   usable = true;
   /** The failure that ended the connection, reported to later calls. `undefined` after a normal close. */
   endedBy: Failure | undefined;
+  readonly #slots: ConnectSlots | undefined;
+
+  /** @param slots those of `connect`'s options, for the requests' fetches */
+  constructor(slots: ConnectSlots | undefined) {
+    this.#slots = slots;
+  }
 
   /**
    * Sends what `encode` returns, and rejects only with a `Failure`. If `encode` throws, nothing is sent. `onFailure` may
@@ -41,7 +49,8 @@ export class RequestSlot {
       this.assertUsable();
       if (this.running !== undefined) throw busy();
       const request = encoded(encode);
-      const running = this.running = { phase: "sent", abort: new AbortController(), reject };
+      const abort = new AbortController();
+      const running = this.running = { phase: "sent", abort, slots: this.#slots, reject };
       send(request, running).then((answer) => {
         this.running = undefined;
         resolve(answer);

@@ -8,6 +8,7 @@
  * @module
  */
 
+import type { ConnectSlot, ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { cacheBustedUrl, uncached } from "../web/uncached.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
@@ -24,10 +25,40 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
   /** Whether no call of the application waits for it, as for a health check. */
   readonly isBackground: boolean;
+  /** Whether it belongs to an open transaction. */
+  readonly isInTransaction?: boolean;
+  readonly slots: ConnectSlots | undefined;
 }
 
-/** Rejects or throws as `fetch` does. */
+/** Rejects or throws as `fetch` does. In a Worker it may first wait for a slot. */
 export function fetchOnce(request: ApiRequest): Promise<Response> {
+  const { slots, isInTransaction, isBackground } = request;
+  const slot = slots?.take(isInTransaction ? "transaction" : isBackground ? "check" : "statement");
+  return slot ? fetchInSlot(request, slot) : fetchNow(request);
+}
+
+async function fetchInSlot(request: ApiRequest, slot: ConnectSlot): Promise<Response> {
+  const { signal } = request;
+  let stopWaiting: (() => void) | undefined;
+  // The application's own `fetch` may ignore the signal.
+  const abandon = (): void => {
+    slot.abandon();
+    stopWaiting?.();
+  };
+  signal.addEventListener("abort", abandon);
+  try {
+    if (slot.queued && !signal.aborted) {
+      await Promise.race([slot.queued, new Promise<void>((resolve) => stopWaiting = resolve)]);
+    }
+    signal.throwIfAborted();
+    return await fetchNow(request);
+  } finally {
+    signal.removeEventListener("abort", abandon);
+    slot.release();
+  }
+}
+
+function fetchNow(request: ApiRequest): Promise<Response> {
   const { url, headers, body, signal, isBackground } = request;
   // workerd's `fetch` throws if it is called as a method of another object.
   const send = (request.fetch ?? fetch) as typeof fetch;

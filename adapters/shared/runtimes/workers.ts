@@ -13,6 +13,7 @@ import { print, warn } from "./print.ts";
 import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
 import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
+import { limitConnects } from "./connect-slots.ts";
 import { outsideRender } from "./next-render.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
@@ -79,6 +80,7 @@ const workerdRuntime: Omit<Runtime, "persistentIO"> = {
   // Work here needs its request, for I/O and often for bindings, and a snapshot may be refused in another request.
   outsideRequest: outsideRender,
   signer: webSigner,
+  connectSlots: limitConnects(clock, here),
 };
 
 /** The runtime for a Durable Object: its requests share sockets, but no timer keeps it running between requests. */

@@ -7,10 +7,9 @@
 
 import type { WaitEnd } from "../../async/wait.ts";
 import type { MissingFacts } from "../../call/state.ts";
-import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
 import { storeToAsk } from "./ask-store-for-primary.ts";
-import { MAX_POLL_MS, pollPauseMs } from "../../time/poll-pause.ts";
+import { MAX_POLL_MS, POLL_MS, pollPauseMs } from "../../time/poll-pause.ts";
 import { nextSpendingAt, runRoundIfDue } from "./probe-rounds.ts";
 import type { FailoverClient, PollingCall, WaitingCall } from "../state.ts";
 
@@ -71,8 +70,9 @@ function poll(client: FailoverClient, ofRequest: Set<PollingCall>, own: PollingC
   const [first] = ofRequest;
   if (own !== first && own.isPolledFor) return MAX_POLL_MS;
   const onProbed = (hasAnswered: boolean): void => {
-    own.hasProbeFailed ||= !hasAnswered;
-    if (!hasAnswered || served.some(({ call }) => call.state !== "waiting")) own.wake?.();
+    // After a round with a login, the pause ends at the next one anyway.
+    own.hasProbeFailed ||= !hasAnswered && client.waitQueue.subrequests.inRound === 0;
+    if (own.hasProbeFailed || served.some(({ call }) => call.state !== "waiting")) own.wake?.();
   };
   const served = own === first ? [...ofRequest] : [own];
   for (const { call } of served) runRoundIfDue(client, call, onProbed);
@@ -97,13 +97,13 @@ function pauseOf(
   { call, since, leastMs }: PollingCall,
   { hasProbeFailed, isAlone, now }: { hasProbeFailed: boolean; isAlone: boolean; now: number },
 ): number {
-  const { buffer, subrequests } = client.waitQueue;
+  const { buffer, subrequests, roundAt } = client.waitQueue;
   // Calls are being admitted in turn, and each that sleeps holds the next ones up.
   if (buffer.phase === "draining") return leastMs;
   // Logins keep their own schedule. Probes over open connections follow the polls.
   const needsLogin = hasProbeFailed || subrequests.inRound > 0;
   const loginInMs = needsLogin ? nextSpendingAt(client, call) - now : Infinity;
-  const eagerMs = isAlone && call.policy.awaits === "endpoint" ? ROUND_MS : leastMs;
+  const eagerMs = isAlone && call.policy.awaits === "endpoint" ? roundAt + ROUND_MS - now : leastMs;
   return Math.max(leastMs, Math.min(pollPauseMs(eagerMs, now - since), loginInMs));
 }
 

@@ -6,7 +6,7 @@
  */
 
 import type { MissingFacts } from "../../call/state.ts";
-import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
+import { POLL_MS } from "../../time/poll-pause.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
 import { isReached } from "../../pool/reached.ts";

@@ -52,7 +52,8 @@ export async function borrowNew(
   const { connector, pool: { counts } } = endpoint;
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
   const keep = scope.isRequest ? (work: Promise<unknown>) => scope.keep(work) : undefined;
-  const connection = await openConnection(connector, { ...bound, limitMs, counts }, keep);
+  const { slots } = scope.poolOf(endpoint);
+  const connection = await openConnection(connector, { ...bound, limitMs, counts, slots }, keep);
   return asBorrowed(scope, endpoint, connection);
 }
 

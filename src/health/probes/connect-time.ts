@@ -36,7 +36,8 @@ export async function measureConnect(scope: HealthScope, endpoint: HealthEndpoin
   endpoint.measuresConnectAt = askedAt + MEASURE_EVERY * limitMs;
   try {
     if (scope.over || pool.isClosed) return;
-    const connection = await openConnection(endpoint.connector, { clock, limitMs, cancels });
+    const bound = { clock, limitMs, cancels, slots: pool.slots };
+    const connection = await openConnection(endpoint.connector, bound);
     if (pool.isClosed) return connection.destroy();
     // After an answer to a later login, this one is no news, and may lead to a former primary.
     if (endpoint.measuresConnectAt < askedAt) return pool.closer.close(connection);

@@ -11,10 +11,9 @@
 import { silenceMs } from "./probe-connection.ts";
 import { pollWhile } from "../../async/wait.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
+import { POLL_MS } from "../../time/poll-pause.ts";
 import { CONNECT_GRACE_MS } from "../../pool/open-connection.ts";
 
-/** The shortest time between two reads of what another request may have changed (our choice). */
-export const POLL_MS = 10;
 /** After this many probes of other requests without a result, a request probes itself. */
 const MAX_AWAITED = 2;
 

@@ -18,13 +18,14 @@ import type { OutcomeKind } from "../../model/outcome.ts";
 import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
+import { POLL_MS } from "../../time/poll-pause.ts";
 import { runDeepHealthCheck } from "./deep-health-check.ts";
 import { isAnyUsable, type Lease, noteHealthCheck } from "../../pool/lease.ts";
 import { nextFree } from "../../pool/next-free.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
-import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
+import { type Bound, boundOf, pollWhile, withTimeout } from "../../async/wait.ts";
 import { detailsOfFailure } from "../../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../../topology/role-check.ts";
 import { recordError } from "../unavailable-reason.ts";
@@ -108,13 +109,24 @@ async function ask(run: ProbeRun): Promise<ProbeResult> {
     const isOwnLimit = kind === "exhausted" && blamed === "client";
     if (isOtherRequestIo(failure) || isOwnLimit) return NO_NEWS;
     // The question may never have left the request, behind its slow statements.
-    const queued = failure.code === "SILENT" ? scope.awaitFetchQueue?.(run.startedAt) : undefined;
+    const queued = failure.code === "SILENT" ? awaitFetchQueue(run) : undefined;
     if (queued && await queued) return await probeConnection(run);
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
     const open = await askInUse(run, bound, failure, kind === "overloaded");
     return open ?? recordFailedProbe(run, failure, kind);
   }
+}
+
+/** Waits while a probe's fetch would be queued, and resolves to whether that has ended. `undefined`: it would not be. */
+function awaitFetchQueue({ scope, endpoint, startedAt }: ProbeRun): Promise<boolean> | undefined {
+  const isQueued = (): boolean =>
+    scope.queuesFetches === true || scope.poolOf(endpoint).slots?.isFull === true;
+  if (!isQueued()) return undefined;
+  // New calls of a Durable Object can keep the queue full for ever.
+  const limitAt = startedAt + scope.client.settings.execution.timeout.queryMs;
+  return pollWhile(scope, POLL_MS, () => isQueued() && scope.runtime.clock.now() < limitAt)
+    .then((isOpen) => isOpen && !isQueued());
 }
 
 /** Records the failure. An endpoint that has refused the probe with an error of its own is alive. */

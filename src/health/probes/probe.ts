@@ -26,7 +26,8 @@ import {
   type ProbeDepth,
   type ProbeRun,
 } from "./probe-connection.ts";
-import { POLL_MS, shareProbe } from "./cross-request-probe.ts";
+import { shareProbe } from "./cross-request-probe.ts";
+import { POLL_MS } from "../../time/poll-pause.ts";
 import {
   applyRoleReport,
   applySilence,

@@ -29,7 +29,7 @@ const AGE_SHARE = 0.1;
  * An alarm is a billed request and a write to storage, and waiting calls probe by themselves. So a coordinator's pause at
  * an endpoint that is down is half of the outage, up to this: the pace of those calls (`failover/rules/subrequests.ts`).
  */
-export const ALARM_INTERVAL_MS = 2_000;
+const ALARM_INTERVAL_MS = 2_000;
 
 /** The longest pause of a client that is in use, in intervals: a minute by default (our choice). */
 const MAX_INTERVALS = 6;
@@ -152,8 +152,10 @@ function pauseInDoubt(facts: ProbeFacts, from: number): number {
   if (health.state === "suspect") return ageMs < FAST_FOR_MS ? FAST_INTERVAL_MS : unsureMs;
   if (health.state === "down") {
     const downMs = health.successes > 0 ? 0 : ageMs * jitter;
-    const leastMs = facts.isAlarmDriven ? Math.min(downMs / 2, ALARM_INTERVAL_MS) : 0;
-    return pauseByAge(downMs, Math.max(FAST_INTERVAL_MS, leastMs), Infinity);
+    const leastMs = facts.isAlarmDriven && health.successes === 0
+      ? Math.min(ALARM_INTERVAL_MS, Math.max(MIN_INTERVAL_MS, downMs / 2))
+      : FAST_INTERVAL_MS;
+    return pauseByAge(downMs, leastMs, Infinity);
   }
   if (circuit.phase === "open" && circuit.openings === 1) return FAST_INTERVAL_MS;
   if (circuit.phase !== "closed") {

@@ -6,10 +6,17 @@ import pg from "pg";
 import { expect, test } from "vitest";
 import { ROOT } from "../../../scripts/step.ts";
 import type { Running } from "../../adapters/apps/command/process.ts";
-import { until, whyNoCluster } from "../../support/cluster/mod.ts";
+import {
+  ORDINARY,
+  startCluster,
+  startLosableHost,
+  until,
+  whyNoCluster,
+  whyNoHost,
+} from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { addDeployedRules } from "../../system/workerd/deployed/mod.ts";
-import { installPacked } from "../packed.ts";
+import { installPacked, type PackedProject } from "../packed.ts";
 import { fileIn } from "./blocks.ts";
 import { commandsIn, responseOf, shell, whyNoProgram } from "./shell.ts";
 
@@ -48,6 +55,24 @@ async function isReplicated(urls: readonly string[]): Promise<boolean> {
   return counts.size === 1;
 }
 
+/** The README's Worker with the packed package, under a deployed Worker's rules. */
+async function readmeProject(variables: readonly string[]): Promise<PackedProject> {
+  const project = await installPacked(["wrangler"]);
+  mkdirSync(join(project.folder, "src"));
+  for (const file of ["src/worker.ts", "wrangler.jsonc"]) {
+    writeFileSync(join(project.folder, file), fileIn("README.md", file));
+  }
+  addDeployedRules(join(project.folder, "src/worker.ts"));
+  writeFileSync(join(project.folder, ".dev.vars"), variables.join("\n"));
+  return project;
+}
+
+function startWorker(folder: string, port: number): Running & AsyncDisposable {
+  // The project's wrangler is a link, which npx does not find.
+  const start = commandsIn(PAGE, /^npx wrangler/)[0].replace("npx ", "");
+  return shell(`${start} --port ${port} --inspector-port 0 2>&1`, folder);
+}
+
 test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => {
   expect(steps.map(({ typed }) => typed?.split(" ")[0])).toEqual(
     expect.arrayContaining(["kill", "freeze", "restart", "promote", "rejoin"]),
@@ -61,21 +86,13 @@ test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => 
   }
   await expect.poll(() => cluster.stdout(), { timeout: 60_000 }).toMatch(/db2 +running +replica/);
 
-  using project = await installPacked(["wrangler"]);
-  mkdirSync(join(project.folder, "src"));
-  for (const file of ["src/worker.ts", "wrangler.jsonc"]) {
-    writeFileSync(join(project.folder, file), fileIn("README.md", file));
-  }
-  addDeployedRules(join(project.folder, "src/worker.ts"));
   const variables = cluster.stdout().match(/^\w+_URL=.*$/gm) ?? [];
-  writeFileSync(join(project.folder, ".dev.vars"), variables.join("\n"));
+  using project = await readmeProject(variables);
   await type(commandsIn(PAGE, /^sql /)[0]);
   const urls = variables.map((line) => line.replace(/^\w+=/, ""));
 
   const port = await freePort();
-  // The project's wrangler is a link, which npx does not find.
-  const start = commandsIn(PAGE, /^npx wrangler/)[0].replace("npx ", "");
-  await using worker = shell(`${start} --port ${port} --inspector-port 0 2>&1`, project.folder);
+  await using worker = startWorker(project.folder, port);
   await responseOf(worker, `http://localhost:${port}`);
   const [read, write] = commandsIn(PAGE, /^curl /).map((line) => line.replace("8787", `${port}`));
   const send = (line = ""): Running => shell(line, project.folder);
@@ -104,3 +121,47 @@ test.skipIf(missing)(`${PAGE} happens as it says ${missing ?? ""}`, async () => 
   cluster.child.stdin?.write("quit\n");
   expect((await cluster.ended).code).toBe(0);
 }, 300_000);
+
+test.skipIf(missing ?? whyNoHost())(
+  "the same Worker goes through the loss of the primary's host",
+  async () => {
+    await using cluster = await startCluster({ replicas: 1, auth: "scram-sha-256" });
+    const { primary, replicas: [replica = primary] } = cluster;
+    await primary.migrate("create table visits ()");
+    await cluster.waitCaughtUp();
+    using host = await startLosableHost(primary.port);
+    using project = await readmeProject([
+      `DATABASE_URL=${host.via(primary.url())}`,
+      `REPLICA_URL=${replica.url()}`,
+    ]);
+    const port = await freePort();
+    await using worker = startWorker(project.folder, port);
+    const url = `http://localhost:${port}`;
+    const send = async (method: string) => await (await fetch(url, { method })).text();
+    await responseOf(worker, url);
+    expect(await send("POST")).toBe('[{"count":"1"}]');
+    await cluster.waitCaughtUp();
+
+    await host.lose();
+    await primary.kill();
+    expect(await send("GET")).toBe('[{"count":"1"}]');
+    const lostAt = performance.now();
+    const waiting = send("POST");
+    // By then the probes of the request and of the Durable Object would each have filled their six pending connects.
+    await until(() => performance.now() > lostAt + 10_000, {
+      what: "ten seconds of the outage",
+      timeoutMs: 30_000,
+    });
+    expect(worker.stdout()).toContain('endpoint "db1" is down');
+    expect(worker.stdout()).not.toContain('endpoint "db2" is down');
+    // The request loses its open connection, and has to log in to the new primary.
+    await replica.query(
+      `select pg_terminate_backend(pid) from pg_stat_activity where usename = '${ORDINARY}'`,
+    );
+    await replica.promote();
+
+    expect(await waiting, `${worker.stdout()}`).toBe('[{"count":"2"}]');
+    expect(worker.stdout()).not.toContain('endpoint "db2" is down');
+  },
+  300_000,
+);

@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { tooManyClients } from "../../../adapters/connectors/scripted/condition.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
+import { MAX_POLL_MS } from "../../../src/time/poll-pause.ts";
 import { RequestPlatform } from "../../support/request-platform.ts";
 import { caught, server } from "../../support/stage/mod.ts";
 import { all, requests } from "../../support/stage/request.ts";
@@ -88,11 +89,17 @@ test("calls that wait together share the probes", async () => {
   expect(s.spent()).toBeLessThanOrEqual(40);
 });
 
-test.each<[string, number, number, (s: Warm) => unknown]>([
-  ["a short restart", 1, 850, ({ a }) => a.revive()],
-  ["a late promotion", 3, 20_000, ({ b }) => Object.assign(b, { role: "primary", generation: 2 })],
-  ["a late restart, if a new call comes", 1, 20_000, (s) => [s.a.revive(), s.write()]],
-])("calls go on in the next round after %s", async (_, size, outageMs, end) => {
+test.each<[string, number, number, number, (s: Warm) => unknown]>([
+  ["a short restart", 1, 850, 150, ({ a }) => a.revive()],
+  [
+    "a late promotion",
+    3,
+    20_000,
+    MAX_POLL_MS + 50,
+    ({ b }) => Object.assign(b, { role: "primary", generation: 2 }),
+  ],
+  ["a late restart, if a new call comes", 1, 20_000, 150, (s) => [s.a.revive(), s.write()]],
+])("calls go on in the next round after %s", async (_, size, outageMs, withinMs, end) => {
   const s = await warm(size);
   s.a.die();
   s.write();
@@ -100,6 +107,6 @@ test.each<[string, number, number, (s: Warm) => unknown]>([
   await place.clock.advance(outageMs);
   expect(s.db.stats().buffer.waiting).toBe(2);
   end(s);
-  await place.clock.advance(150);
+  await place.clock.advance(withinMs);
   expect(s.db.stats().buffer).toMatchObject({ waiting: 0, expired: 0 });
 });

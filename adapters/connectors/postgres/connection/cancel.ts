@@ -43,15 +43,16 @@ export class Canceller {
     this.#address = address;
   }
 
-  cancel(abandoned: AbandonedStatement, waitUntil: ConnectOptions["waitUntil"]): void {
+  cancel(abandoned: AbandonedStatement, { waitUntil, slots }: ConnectOptions): void {
     const end = (): void => void abandoned.statementSocket.destroy();
-    if (!this.#cancels.begin(() => this.#stop(abandoned).finally(end), waitUntil)) end();
+    if (!this.#cancels.begin(() => this.#stop(abandoned, slots).finally(end), waitUntil)) end();
   }
 
   async #stop(
     { key, statementSocket, over = sleep(UNCONFIRMED_MS) }: AbandonedStatement,
+    slots: ConnectOptions["slots"],
   ): Promise<void> {
-    const deadline = new ConnectDeadline({ timeoutMs: CANCEL_LIMIT_MS });
+    const deadline = new ConnectDeadline({ timeoutMs: CANCEL_LIMIT_MS, slots });
     let isOver = false;
     void over.then(() => isOver = true);
     const address = this.#sameServer(statementSocket);

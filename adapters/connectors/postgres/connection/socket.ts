@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ConnectSlot } from "../../../../src/ports/connect-slots.ts";
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -34,9 +35,11 @@ export async function openSocket(
   deadline: ConnectDeadline,
   isRepeated = false,
 ): Promise<Socket> {
-  const socket = address.dial?.() ?? dialInWorker(address) ?? dial(address);
-  let isConnected = false;
   deadline.onProgress();
+  const slot = deadline.takeSlot("socket", `${address.host}:${address.port}`);
+  if (slot?.queued) await deadline.race(slot.queued);
+  const socket = dialIn(slot, address);
+  let isConnected = false;
   // A socket without a listener for `error` ends the process.
   socket.on("error", () => {});
   try {
@@ -53,6 +56,19 @@ export async function openSocket(
     if (!(isUnexplained && socket instanceof WorkerSocket)) throw error;
     failedAddresses.add(address);
     return await openSocket(address, deadline, true);
+  }
+}
+
+/** A socket that is destroyed before it has connected emits `close` only when workerd's connect has ended. */
+function dialIn(slot: ConnectSlot | undefined, address: Address): Socket {
+  const release = (): void => slot?.release();
+  try {
+    const socket = address.dial?.() ?? dialInWorker(address) ?? dial(address);
+    if (slot) socket.on("connect", release).on("error", release).on("close", release);
+    return socket;
+  } catch (error) {
+    release();
+    throw error;
   }
 }
 

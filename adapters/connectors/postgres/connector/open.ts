@@ -52,7 +52,7 @@ export function opener(
           target: { ...resolved, startup: sent },
           socket,
           account,
-          cancel: (abandoned) => canceller.cancel(abandoned, options.waitUntil),
+          cancel: (abandoned) => canceller.cancel(abandoned, options),
           lags,
           refusals,
           descriptions: descriptions ?? new Descriptions(),

@@ -4,9 +4,11 @@
  * @module
  */
 
+import type { ConnectSlot, ConnectSlots, SlotUse } from "../../../../src/ports/connect-slots.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
 import type { ConnectOptions } from "../../../../src/ports/connector.ts";
 import { connectFailure, silentFailure } from "../protocol/failure.ts";
+import { runtimeHere } from "../../runtimes/here.ts";
 import { beginWait, PLATFORM_CLOCK } from "../../web/wait.ts";
 
 /** Settles like `work`, or rejects on timeout or abort. Does not cancel `work`. */
@@ -24,7 +26,10 @@ export class ConnectDeadline {
   isReached = false;
   readonly onProgress: () => void;
 
-  constructor({ timeoutMs: limitMs, signal, onProgress = () => {} }: ConnectOptions) {
+  readonly #slots: ConnectSlots | undefined;
+
+  constructor({ timeoutMs: limitMs, signal, slots, onProgress = () => {} }: ConnectOptions) {
+    this.#slots = slots;
     this.onProgress = onProgress;
     this.#end = beginWait({ clock: PLATFORM_CLOCK, limitMs }, (how) => {
       const listeners = [...this.#listeners];
@@ -54,6 +59,17 @@ export class ConnectDeadline {
       const undo = this.onExpiry(reject);
       work.then(resolve, reject).finally(undo);
     });
+  }
+
+  /**
+   * In a Worker, takes the slot for a socket or a WebSocket, and abandons it on expiry. A connect outside a pool leaves
+   * room for one other server.
+   */
+  takeSlot(use: SlotUse, address?: string): ConnectSlot | undefined {
+    const slots = this.#slots ?? runtimeHere().connectSlots?.()("", { size: 2 });
+    const slot = slots?.take(use, address);
+    if (slot) this.onExpiry(() => slot.abandon());
+    return slot;
   }
 
   /** Cancels the timer and removes all listeners. */

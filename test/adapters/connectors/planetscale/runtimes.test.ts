@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import process from "node:process";
 import { describe, expect, test } from "vitest";
+import { bundleText } from "../../../../bench/isolate-host.ts";
 import { ROOT, run } from "../../../../scripts/step.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 import { startWorkerd } from "../../../system/workerd/workerd.ts";
@@ -42,6 +43,19 @@ describe.skipIf(missing)(`everywhere ${missing ?? ""}`, () => {
     ]);
     expect(ended.stderr).not.toContain("rror");
     expect(JSON.parse(ended.stdout)).toEqual(EXPECTED);
+  });
+
+  test("workerd, six transactions of a request that wait for one row", async () => {
+    const text = await bundleText(`import { connect } from "holdfast/planetscale";
+      const db = connect(${JSON.stringify(ground.double.url())});
+      export default { async fetch() {
+        await db.query("insert into journey values (-1, '')");
+        const append = () => db.transaction((tx) => tx.query("update journey set s = concat(s, 'x') where id = -1"));
+        await Promise.all(Array.from({ length: 6 }, append));
+        return Response.json((await db.query("select s from journey where id = -1")).rows);
+      } };`);
+    await using place = await startWorkerd({ entry: { text } });
+    expect(await (await place.fetch("/")).text()).toBe('[{"s":"xxxxxx"}]');
   });
 
   test("workerd, a session per request", async () => {

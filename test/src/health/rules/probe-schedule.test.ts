@@ -40,6 +40,21 @@ test.each<[string, Partial<ProbeFacts>, number]>([
   ["a primary that answers all the time", { calledAt: 59_000, provenAt: 59_000 }, 60_000],
   ["a new suspect", { health: suspect, healthSince: 500, doubtedAt: 500 }, 700],
   ["an endpoint that is down for a minute", { health: down, healthSince: -60_000 }, 6_000],
+  ["a coordinator's endpoint, down for 2 s", {
+    health: down,
+    healthSince: -2_000,
+    isAlarmDriven: true,
+  }, 1_000],
+  ["a coordinator's endpoint, down for 10 s", {
+    health: down,
+    healthSince: -10_000,
+    isAlarmDriven: true,
+  }, 2_000],
+  ["a coordinator's endpoint, down for a minute", {
+    health: down,
+    healthSince: -60_000,
+    isAlarmDriven: true,
+  }, 6_000],
   ["an endpoint that is down for an hour", { health: down }, 60_000],
   ["a healthy endpoint in a Worker", { duty: "doubts" }, Infinity],
   [

@@ -11,6 +11,8 @@ const MODULE = "deployed-rules.js";
 const RULES = readFileSync(new URL("rules.js", import.meta.url), "utf8");
 /** In the first line, so that a stack trace keeps its line numbers. */
 const IMPORT = `import "./${MODULE}";`;
+/** As esbuild writes a driver's import. */
+const STATIC_IMPORT = /import ?\{ ?connect(?: as ([\w$]+))? ?\} ?from ?"cloudflare:sockets";/g;
 
 /** The modules of a Worker by name, with the rules before `main`. */
 export function withDeployedRules(
@@ -20,7 +22,11 @@ export function withDeployedRules(
   const limited = Object.entries(modules).map(([name, text]) => [
     name,
     (name === main ? IMPORT : "") +
-    text.replaceAll('import("cloudflare:sockets")', "deployed.importSockets()"),
+    text.replaceAll('import("cloudflare:sockets")', "Promise.resolve(deployed.sockets())")
+      .replaceAll(
+        STATIC_IMPORT,
+        (_, local = "connect") => `const ${local} = deployed.sockets().connect;`,
+      ),
   ]);
   return { ...Object.fromEntries(limited), [MODULE]: RULES };
 }

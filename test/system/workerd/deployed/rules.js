@@ -9,6 +9,8 @@
  *   connect: without an answer it fails after 21 s (`api/sockets.c++`, cloudflare/workerd#2060).
  */
 
+import * as nativeSockets from "cloudflare:sockets";
+
 const MAX_PENDING = 6;
 const CONNECT_FAILS_AFTER_MS = 21_000;
 /** No API reports the end of a turn, so the clock stands still for this many microtasks. */
@@ -23,8 +25,12 @@ const local = {
   fetch: fetch.bind(globalThis),
 };
 
-/** The isolate's counts: timers that were set, and connects or fetches that had to wait for one of the six. */
-const counts = globalThis.deployed = { timers: 0, queued: 0 };
+/**
+ * The isolate's counts: timers that were set, connects or fetches that had to wait for one of the six, and for each port
+ * the most that one context had pending or queued.
+ */
+const counts = globalThis.deployed = { timers: 0, queued: 0, mostByPort: {} };
+const portOf = (address) => address.port ?? /:(\d+)/.exec(address.url ?? address)?.[1];
 
 /** A request or a Durable Object. */
 class Context {
@@ -34,8 +40,8 @@ class Context {
   ranAt = 0;
   /** The scheduled time of each timer, by its id. */
   timers = new Map();
-  pending = 0;
-  queue = [];
+  /** Its connects and fetches without an answer. The first six have begun. */
+  pending = [];
 
   get isRunning() {
     try {
@@ -52,24 +58,42 @@ class Context {
   }
 
   get hasEnded() {
-    if (this.pending > 0) return local.now() > this.ranAt + 2 * CONNECT_FAILS_AFTER_MS;
+    if (this.pending.length > 0) return local.now() > this.ranAt + 2 * CONNECT_FAILS_AFTER_MS;
     const dueAt = this.timers.size > 0 ? this.nextTimerAt : 0;
     return local.now() > Math.max(this.ranAt, dueAt) + ENDED_AFTER_MS;
   }
 
-  /** Calls `open` when one of the six is free, and frees that again when its promise settles. */
-  async whenFree(open) {
-    if (this.pending < MAX_PENDING) this.pending++;
-    else {
-      counts.queued++;
-      await new Promise((resolve) => this.queue.push(resolve));
-    }
-    try {
-      return await open();
-    } finally {
-      if (this.queue.length > 0) this.queue.shift()();
-      else this.pending--;
-    }
+  /** Calls `open` when one of the six is free, and frees that again when its promise settles or `signal` fires. */
+  whenFree(address, open, signal) {
+    const port = portOf(address);
+    return new Promise((resolve, reject) => {
+      const onAbort = () => end(reject, signal.reason);
+      const end = (settle, value) => {
+        signal?.removeEventListener("abort", onAbort);
+        this.#remove(entry);
+        settle(value);
+      };
+      const begin = () => {
+        entry.hasBegun = true;
+        (async () => await open())().then(
+          (value) => end(resolve, value),
+          (error) => end(reject, error),
+        );
+      };
+      const entry = { port, begin, hasBegun: false };
+      const count = this.pending.push(entry);
+      const toPort = this.pending.filter((one) => one.port === port).length;
+      counts.mostByPort[port] = Math.max(counts.mostByPort[port] ?? 0, toPort);
+      signal?.addEventListener("abort", onAbort);
+      if (count <= MAX_PENDING) begin();
+      else counts.queued++;
+    });
+  }
+
+  #remove(entry) {
+    this.pending = this.pending.filter((one) => one !== entry);
+    const next = this.pending[MAX_PENDING - 1];
+    if (next?.hasBegun === false) next.begin();
   }
 }
 
@@ -134,23 +158,27 @@ function withConnectTimeout(opened) {
 globalThis.fetch = (input, init) => {
   const context = running();
   if (!context) return local.fetch(input, init);
-  const response = context.whenFree(() => local.fetch(input, init));
-  const signal = init?.signal;
-  if (!signal) return response;
-  // An aborted fetch does not wait for its turn.
-  return new Promise((resolve, reject) => {
-    const onAbort = () => reject(signal.reason);
-    signal.addEventListener("abort", onAbort);
-    response.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
-  });
+  return context.whenFree(input, () => local.fetch(input, init), init?.signal);
 };
+
+/** A WebSocket takes one of the six until it has opened or closed. It is counted as queued, but not held back. */
+globalThis.WebSocket = new Proxy(WebSocket, {
+  construct(target, args, newTarget) {
+    const socket = Reflect.construct(target, args, newTarget);
+    const ended = new Promise((resolve) => {
+      for (const event of ["open", "close", "error"]) socket.addEventListener(event, resolve);
+    });
+    void running()?.whenFree(args[0], () => ended);
+    return socket;
+  },
+});
 
 /** `cloudflare:sockets`. A queued connect is made at once, since its streams have to exist, and is usable in its turn. */
 const limitSockets = (sockets) => ({
   connect(address, options) {
     const context = running();
     const socket = sockets.connect(address, options);
-    const opened = context.whenFree(() => withConnectTimeout(socket.opened));
+    const opened = context.whenFree(address, () => withConnectTimeout(socket.opened));
     let isOpen = false;
     const closed = opened.then(() => {
       isOpen = true;
@@ -183,7 +211,9 @@ function limitNet({ Socket }) {
         this.emit("close", true);
       });
     };
-    running().whenFree(() => this.destroyed || open()).catch((error) => this.destroy(error));
+    running().whenFree(args.flat()[0], () => this.destroyed || open()).catch((error) =>
+      this.destroy(error)
+    );
     return this;
   };
 }
@@ -192,7 +222,7 @@ const builtin = globalThis.process?.getBuiltinModule?.bind(process);
 if (builtin) {
   let isNetLimited = false;
   process.getBuiltinModule = (name) => {
-    if (name === "cloudflare:sockets") return limitSockets(builtin(name));
+    if (name === "cloudflare:sockets") return limitSockets(nativeSockets);
     if (name === "node:net" && !isNetLimited) {
       limitNet(builtin(name));
       isNetLimited = true;
@@ -202,4 +232,4 @@ if (builtin) {
 }
 
 /** For a driver that imports the module. */
-counts.importSockets = async () => limitSockets(await import("cloudflare:sockets"));
+counts.sockets = () => limitSockets(nativeSockets);

@@ -1,0 +1,33 @@
+/**
+ * Cloudflare lets a request or a Durable Object have six connects and fetches without an answer, and queues the rest. A
+ * connector takes a slot for each of its own, so that a server that does not answer cannot fill all six.
+ *
+ * @module
+ */
+
+/**
+ * @internal A TCP connect, which cannot be cancelled; or a fetch or WebSocket for a statement, for a health check, or for a
+ * transaction that is open.
+ */
+export type SlotUse = "socket" | "statement" | "check" | "transaction";
+
+/** @internal The place of one connect or fetch. */
+export interface ConnectSlot {
+  /** Resolves when it may begin, and never after `release` or `abandon`. `undefined`: it may begin at once. */
+  readonly queued: Promise<void> | undefined;
+  /** It has been answered, has failed, or was not begun. */
+  release(): void;
+  /** Nobody waits for it any more, but the platform counts it until `release`. */
+  abandon(): void;
+}
+
+/** @internal The slots of one request or Durable Object, for the connects to one endpoint. */
+export interface ConnectSlots {
+  /** @param address the server's, if other clients or endpoints may connect to it too */
+  take(use: SlotUse, address?: string): ConnectSlot;
+  /** Whether a health check has to wait for the endpoint's statements. */
+  readonly isFull: boolean;
+}
+
+/** @internal Gives the slots for each endpoint of a client. */
+export type ConnectSlotsOf = (id: string, endpoints: { readonly size: number }) => ConnectSlots;
