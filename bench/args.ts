@@ -14,6 +14,7 @@ export type BenchmarkName =
   | "slow"
   | "edge"
   | "worker"
+  | "cpu"
   | "startup"
   | "workloads"
   | "restart"
@@ -50,6 +51,7 @@ export const PARTS: readonly BenchmarkName[] = [
   "slow",
   "edge",
   "worker",
+  "cpu",
   "startup",
   "workloads",
   "restart",
@@ -73,6 +75,8 @@ Compares holdfast with its alternatives:
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
               of a fresh isolate to its first row and of a later request, bundle size; the first row also with
               TLS at 5, 20 and 80 ms, and beside Neon's driver. Also named cold
+  cpu         CPU time of the README's Worker (workerd) for a first request, a warm one, and one that waits 14 s for
+              a restart, beside pg
   startup     time from a cold start to the first row, beside postgres.js: with Node's compile cache, Bun's bytecode,
               and minified by Cloudflare's Vite plugin, which it installs from npm into a temporary folder
   workloads   fifteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,

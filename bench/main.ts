@@ -10,6 +10,7 @@ import process from "node:process";
 import { whyNoCluster } from "../test/support/cluster/mod.ts";
 import { type BenchmarkName, type BenchOptions, HELP, parse } from "./args.ts";
 import { type CoreEffort, measureCore } from "./core/measure.ts";
+import { type CpuEffort, measureCpu } from "./cpu/measure.ts";
 import { type EdgeEffort, measureEdge } from "./edge/measure.ts";
 import { edgeReport } from "./edge/report.ts";
 import { type FailoverEffort, measureFailover } from "./failover/measure.ts";
@@ -31,6 +32,7 @@ interface Efforts {
   readonly slow: SlowEffort;
   readonly edge: EdgeEffort;
   readonly worker: WorkerEffort;
+  readonly cpu: CpuEffort;
   readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
   readonly restart: RestartEffort;
@@ -44,6 +46,7 @@ const FULL: Efforts = {
   slow: { rounds: 3, warmUpMs: 500, fastMs: 1_000, slowMs: 4_000 },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3, distantRounds: 15 },
+  cpu: { rounds: 3, warmRequests: 21, downMs: 14_000 },
   startup: { rounds: 36 },
   workloads: { rounds: 15, warmUpRatio: 1, turnMs: 200, memoryMs: 400 },
   restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
@@ -55,6 +58,7 @@ const QUICK: Efforts = {
   slow: { rounds: 1, warmUpMs: 500, fastMs: 500, slowMs: 1_000 },
   edge: { rounds: 1, requests: 5, warmUps: 2 },
   worker: { rounds: 3, countedRounds: 1, distantRounds: 1 },
+  cpu: { rounds: 1, warmRequests: 1, downMs: 500 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpRatio: 0, turnMs: 30, memoryMs: 30 },
   restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
@@ -110,6 +114,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
           await measureDistantStarts(worker.distantRounds),
         ),
     ),
+    cpu: await when("cpu", () => measureCpu(efforts.cpu)),
     startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
     restart: await when("restart", () => measureRestart(efforts.restart)),

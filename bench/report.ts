@@ -5,6 +5,8 @@
  */
 
 import { CORE_AIM_MICROS, type CoreEffort, type CoreResult } from "./core/measure.ts";
+import type { CpuReport } from "./cpu/measure.ts";
+import { cpuFigures, cpuLines } from "./cpu/report.ts";
 import { edgeFigures, edgeLines, type EdgeReport } from "./edge/report.ts";
 import { failoverFigures, failoverLines, type FailoverReport } from "./failover/report.ts";
 import { isMeasured } from "./figure.ts";
@@ -36,6 +38,7 @@ export interface BenchReports {
   readonly slow?: SlowReport | undefined;
   readonly edge?: EdgeReport | undefined;
   readonly worker?: WorkerReport | undefined;
+  readonly cpu?: CpuReport | undefined;
   readonly startup?: StartupReport | undefined;
   readonly workloads?: WorkloadsReport | undefined;
   readonly restart?: RestartReport | undefined;
@@ -61,7 +64,7 @@ export function benchResult(place: BenchMachine, parts: BenchReports): BenchResu
 
 /** Whether every required figure was measured. */
 export function isComplete(result: BenchResult): boolean {
-  const { core, slow, edge, worker, startup, workloads, restart, failover, streams } = result;
+  const { core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -69,6 +72,7 @@ export function isComplete(result: BenchResult): boolean {
     ...(slow === undefined ? [] : slowFigures(slow)),
     ...(edge === undefined ? [] : edgeFigures(edge)),
     ...(worker === undefined ? [] : workerFigures(worker)),
+    ...(cpu === undefined ? [] : cpuFigures(cpu)),
     ...(startup === undefined ? [] : startup.starts.map(({ firstRowMs }) => firstRowMs)),
     ...(workloads === undefined ? [] : workloadsFigures(workloads)),
     ...(restart === undefined ? [] : restartFigures(restart)),
@@ -80,7 +84,7 @@ export function isComplete(result: BenchResult): boolean {
 
 /** The result as lines of text. */
 export function reportLines(result: BenchResult): readonly string[] {
-  const { place, core, slow, edge, worker, startup, workloads, restart, failover, streams } =
+  const { place, core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } =
     result;
   const load = `${place.loadBefore.toFixed(2)} → ${place.loadAfter.toFixed(2)}`;
   return [
@@ -89,6 +93,7 @@ export function reportLines(result: BenchResult): readonly string[] {
     ...(slow === undefined ? [] : slowLines(slow)),
     ...(edge === undefined ? [] : edgeLines(edge)),
     ...(worker === undefined ? [] : workerLines(worker)),
+    ...(cpu === undefined ? [] : cpuLines(cpu)),
     ...(startup === undefined ? [] : startupLines(startup)),
     ...(workloads === undefined ? [] : workloadsLines(workloads)),
     ...(restart === undefined ? [] : restartLines(restart)),

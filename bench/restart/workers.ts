@@ -23,10 +23,11 @@ const HANDLER = `async function fetch(request) {
   }
 }`;
 
-const OBJECT = "store: durableObject(env.HOLDFAST)";
+/** The README's store. */
+export const OBJECT = "store: durableObject(env.HOLDFAST)";
 
 /** The README's Worker with that handler, and with `option` in place of its store. */
-function readmeWorker(option: string): string {
+export function readmeWorker(option: string): string {
   let text = edit(fileIn("README.md", "src/worker.ts"), /^async function fetch[^]*?^}/m, HANDLER);
   text = edit(text, `${OBJECT},`, `...{ ${option} },`);
   if (option !== OBJECT) text = edit(text, "extends coordinator(db, DurableObject)", "");
@@ -41,7 +42,8 @@ function edit(text: string, old: string | RegExp, replacement: string): string {
   return edited;
 }
 
-function driverWorker(driver: string, query: string): string {
+/** A Worker with that handler, whose `query` has this body. */
+export function driverWorker(driver: string, query: string): string {
   return `import { env, waitUntil } from "cloudflare:workers";
     import driver from "${driver}";
     async function query(text, params) { ${query} }

@@ -6,7 +6,11 @@
 
 import process from "node:process";
 import { commandOf, tree } from "../../test/support/cluster/processes.ts";
-import { startWorkerd } from "../../test/system/workerd/workerd.ts";
+import {
+  startWorkerd,
+  type Workerd,
+  type WorkerdOptions,
+} from "../../test/system/workerd/workerd.ts";
 import type { ContestantProcess } from "../child/contestant-process.ts";
 import { measureTurn } from "../work.ts";
 import { bundleWorker } from "../worker-bundle.ts";
@@ -15,28 +19,36 @@ import { closedLoop, type WorkloadSample, type WorkloadSetup, type WorkloadTurn 
 import { cpuMicrosOf, peakMbOf } from "./usage.ts";
 
 /**
- * Must not be called concurrently: Miniflare does not expose workerd's pid, so it is found as the new child process.
+ * Starts workerd without the imitation of a deployed Worker, which would be measured too. Must not be called concurrently:
+ * Miniflare does not expose workerd's pid, so it is found as the new child process.
  */
+export async function startMeasuredWorkerd(
+  options: WorkerdOptions,
+): Promise<{ workerd: Workerd; pid: number }> {
+  const others = new Set(tree(process.pid));
+  const workerd = await startWorkerd({ ...options, rules: "local" });
+  const pid = tree(process.pid).find((each) =>
+    !others.has(each) && commandOf(each).includes("workerd")
+  );
+  if (pid !== undefined) return { workerd, pid };
+  await workerd.dispose();
+  throw new Error("workerd's process was not found");
+}
+
 export async function startInWorkerd(
   entry: URL,
   { name, target }: WorkloadSetup,
 ): Promise<ContestantProcess<WorkloadTurn, WorkloadSample>> {
   const text = await bundleWorker(entry, true);
-  const others = new Set(tree(process.pid));
-  const workerd = await startWorkerd({
-    rules: "local",
+  const { workerd, pid } = await startMeasuredWorkerd({
     entry: { text },
     // The other drivers create a pool per request, whereas holdfast's pool serves the whole isolate.
     bindings: { name, target: { ...target, max: name === HOLDFAST ? target.max : 1 } },
   });
-  const pid = tree(process.pid).find((each) =>
-    !others.has(each) && commandOf(each).includes("workerd")
-  );
   const address = await workerd.mf.ready;
   return {
     name,
     take: async ({ workload, turnMs }) => {
-      if (pid === undefined) throw new Error("workerd's process was not found");
       const url = new URL(`?workload=${encodeURIComponent(workload)}`, address);
       const before = cpuMicrosOf(pid);
       const work = await measureTurn(() => closedLoop(() => request(url), 1, turnMs));

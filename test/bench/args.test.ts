@@ -15,6 +15,7 @@ describe("parse()", () => {
         "slow",
         "edge",
         "worker",
+        "cpu",
         "startup",
         "workloads",
         "restart",
