@@ -47,6 +47,9 @@ async function meetLostHost(client: Client, name: string): Promise<Response> {
   const mostPending = (): number => deployed.mostByPort[LOST_PORT!] ?? 0;
   // A probe gives a connect up quickly only after it has seen a quick one.
   if (name === "") return Response.json((await client.query(WRITE)).servedBy);
+  // While a call waits, the host is probed all the time. It would keep one scope open for all sessions.
+  const end = new AbortController();
+  if (!name.includes("for each")) client.query(WRITE, [], { signal: end.signal }).catch(() => {});
   const statuses = [];
   for (let round = 0; round < 8; round++) {
     const calls = CALLS[name]?.(client).catch(() => {});
@@ -56,6 +59,7 @@ async function meetLostHost(client: Client, name: string): Promise<Response> {
     statuses.push((await fetch(OTHER_SERVICE!)).status);
     await calls;
   }
+  end.abort();
   const read = REPLICA && await client.query("select 1", [], { readPreference: "secondary" });
   return Response.json({ mostPending: mostPending(), statuses, read: read && read.servedBy });
 }
