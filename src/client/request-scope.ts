@@ -177,9 +177,9 @@ export class RequestScope implements IoScope {
   }
 
   #maxOf({ serviceTimes, connector }: EndpointState): number {
-    // A fetch has no login that a shared connection would save. But calls that wait here are unsent, and can move to
-    // another server.
-    const maxFetches = this.client.endpoints.size > 1 ? MAX_PENDING_FETCHES - 1 : Infinity;
+    // A fetch has no login that a shared connection would save. With several endpoints one fetch is left for the health
+    // check and one for the others, and the calls beyond that wait here: they are known to be unsent, and can move.
+    const maxFetches = this.client.endpoints.size > 1 ? MAX_PENDING_FETCHES - 2 : Infinity;
     const perSession = usesFetch(connector) ? maxFetches : MAX_CONNECTIONS_PER_ENDPOINT;
     // The calls of a Durable Object make a session each, and must not wait for the connections of one.
     const sessions = Math.max(1, this.#sessionCount);

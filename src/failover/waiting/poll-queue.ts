@@ -103,8 +103,11 @@ function pauseOf(
   // Logins keep their own schedule. Probes over open connections follow the polls.
   const needsLogin = hasProbeFailed || subrequests.inRound > 0;
   const loginInMs = needsLogin ? nextSpendingAt(client, call) - now : Infinity;
+  // The login of another request's round may be about to admit this call.
+  const isLoggingIn = !isAlone && subrequests.inRound > 0 && now - subrequests.roundAt < ROUND_MS;
   const eagerMs = isAlone && call.policy.awaits === "endpoint" ? roundAt + ROUND_MS - now : leastMs;
-  return Math.max(leastMs, Math.min(pollPauseMs(eagerMs, now - since), loginInMs));
+  const pollMs = pollPauseMs(eagerMs, now - since);
+  return Math.max(leastMs, Math.min(pollMs, loginInMs, isLoggingIn ? ROUND_MS : Infinity));
 }
 
 /** A call leaves. If it was the first, the next one polls from now on, after the call has gone on. */

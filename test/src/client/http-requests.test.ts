@@ -90,10 +90,10 @@ test.each([2, 25])("pool.max: %i is their limit", async (max) => {
   expect(sent.most).toBe(max);
 });
 
-test("with several endpoints they are five, which leaves room for a check or a copy", async () => {
+test("with several endpoints they are four, which leaves room for a check and a copy", async () => {
   const { sent, together } = httpStage({ readPreference: "secondaryPreferred" });
   await together(10, "select 1");
-  expect(sent.most).toBe(5);
+  expect(sent.most).toBe(4);
 });
 
 test("the calls of a pool object go three at a time: all requests share its connections", async () => {

@@ -62,6 +62,18 @@ test("after a long wait, one poll finds the new primary, and the next one every 
   expect(written(s.b)).toBe(100);
 });
 
+test("after a long restart, all requests go on soon after the login that has found the server", async () => {
+  const endedAt: number[] = [];
+  const waiting = requests(place, s.db, 5, async (session) => {
+    await session.query(INSERT);
+    endedAt.push(place.clock.now());
+  });
+  await place.clock.advance(14_010);
+  s.a.revive();
+  await all(place, waiting);
+  expect(Math.max(...endedAt) - Math.min(...endedAt)).toBeLessThan(150);
+});
+
 test("a request's other calls go on polling when its first one has given up", async () => {
   const waiting = requests(place, s.db, 1, async (session) => {
     const first = session.query(INSERT, [], { timeoutMs: 300 }).catch(() => undefined);

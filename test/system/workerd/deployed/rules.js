@@ -165,10 +165,17 @@ globalThis.fetch = (input, init) => {
 globalThis.WebSocket = new Proxy(WebSocket, {
   construct(target, args, newTarget) {
     const socket = Reflect.construct(target, args, newTarget);
+    const closing = new AbortController();
     const ended = new Promise((resolve) => {
       for (const event of ["open", "close", "error"]) socket.addEventListener(event, resolve);
+      // Closing it cancels its connect (`api/web-socket.c++`).
+      const close = socket.close.bind(socket);
+      socket.close = (...reason) => {
+        closing.abort();
+        close(...reason);
+      };
     });
-    void running()?.whenFree(args[0], () => ended);
+    running()?.whenFree(args[0], () => ended, closing.signal).catch(() => {});
     return socket;
   },
 });
