@@ -15,7 +15,7 @@ export type SlotUse = "socket" | "statement" | "check" | "transaction";
 export interface ConnectSlot {
   /** Resolves when it may begin, and never after `release` or `abandon`. `undefined`: it may begin at once. */
   readonly queued: Promise<void> | undefined;
-  /** It has been answered, has failed, or was not begun. */
+  /** It has been answered, has failed, or was not begun. A second call does nothing. */
   release(): void;
   /** Nobody waits for it any more, but the platform counts it until `release`. */
   abandon(): void;

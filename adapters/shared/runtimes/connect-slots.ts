@@ -106,6 +106,7 @@ class Slot implements ConnectSlot, Pending {
   readonly #wanted: Wanted;
   /** Set while it is queued. */
   #resume: (() => void) | undefined;
+  #isReleased = false;
   #queuedAt: readonly Scope[] = [];
 
   constructor(scope: Scope, wanted: Wanted) {
@@ -131,6 +132,9 @@ class Slot implements ConnectSlot, Pending {
   }
 
   release(): void {
+    // A socket's `close` comes long after its `connect`, and may come in another request, which must wake nobody.
+    if (this.#isReleased) return;
+    this.#isReleased = true;
     this.#leaveQueue();
     this.#scope.remove(this);
     for (const next of this.#scope.waiting) {
