@@ -168,6 +168,8 @@ export class Cluster implements AsyncDisposable {
       await replica.start({ as: "standby", follow: this.primary });
       await replica.waitStreamingFrom(this.primary);
     }));
+    // The primary calls a replica streaming once it has sent the WAL, which the replica may not have yet.
+    await this.waitCaughtUp();
     if (grants.length > 0) await this.grant(grants);
     if (this.#synchronous) await this.#demandQuorum(this.primary);
   }
@@ -182,7 +184,7 @@ function usualNames(replicas: number): readonly string[] {
 }
 
 /**
- * Builds a cluster out of nothing and resolves when every replica streams: about 0.3 s in memory,
+ * Builds a cluster out of nothing and resolves when every replica has caught up: about 0.3 s in memory,
  * 2 s on a disk. The nodes are called `primary`, `replica1`, `replica2`, … unless they are given names.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
