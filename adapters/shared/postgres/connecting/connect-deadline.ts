@@ -17,6 +17,13 @@ export function withinDeadline<T>(options: ConnectOptions, work: Promise<T>): Pr
   return deadline.race(work).finally(() => deadline.stop());
 }
 
+/** The slots of a connect that belongs to no endpoint. It leaves room for one other server. */
+function slotsOutsidePool(): ConnectSlots | undefined {
+  const slotsOf = runtimeHere().connectSlots?.();
+  const ownAndOtherServer = { size: 2 };
+  return slotsOf?.("", ownAndOtherServer);
+}
+
 /** Expires once, on timeout or abort, and notifies its listeners. */
 export class ConnectDeadline {
   readonly #listeners = new Set<(failure: Failure) => void>();
@@ -61,13 +68,9 @@ export class ConnectDeadline {
     });
   }
 
-  /**
-   * In a Worker, takes the slot for a socket or a WebSocket, and abandons it on expiry. A connect outside a pool leaves
-   * room for one other server.
-   */
+  /** In a Worker, takes the slot for a socket or a WebSocket, and abandons it on expiry. */
   takeSlot(use: SlotUse, address?: string): ConnectSlot | undefined {
-    const slots = this.#slots ?? runtimeHere().connectSlots?.()("", { size: 2 });
-    const slot = slots?.take(use, address);
+    const slot = (this.#slots ?? slotsOutsidePool())?.take(use, address);
     if (slot) this.onExpiry(() => slot.abandon());
     return slot;
   }
