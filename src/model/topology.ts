@@ -37,7 +37,7 @@ export interface Load {
   isInRotation?: boolean;
   /** @internal How long its last health check took; `Infinity`: it was asked, and has never answered. */
   roundTripMs?: number;
-  /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
+  /** When the last statement that changed rows began, and when the endpoint acknowledged it; `-Infinity`: never. */
   wroteAt?: number;
   acknowledgedAt?: number;
   /** @internal Since when it has answered calls without a gap in which a failover could happen. */
@@ -60,8 +60,8 @@ export function freshLoad(): Load {
     score: 100,
     lagMs: undefined,
     credit: 0,
-    wroteAt: 0,
-    acknowledgedAt: 0,
+    wroteAt: -Infinity,
+    acknowledgedAt: -Infinity,
     busySince: Infinity,
     busyUntil: -Infinity,
     committedAt: undefined,

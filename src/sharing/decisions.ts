@@ -109,7 +109,7 @@ function isConfirmedPrimary({ role, claim, absence, bar }: Member): boolean {
 
 /** Whether the member's last report is from before the decision for the recorded primary. */
 function isOlderThanRecord({ said: lastReport }: Member, { primary }: DecisionRecord): boolean {
-  return (lastReport?.at ?? 0) < (primary?.at ?? -Infinity);
+  return (lastReport?.at ?? -Infinity) < (primary?.at ?? -Infinity);
 }
 
 function unrecordedBars(client: SharingClient, record: DecisionRecord): Map<string, Decision> {

@@ -37,7 +37,7 @@ export function noteReplacedPrimaries(
       endpoint.replacement = undefined;
     }
     if (report) {
-      endpoint.lastAsPrimary = { report, at: member.absence?.at ?? member.said?.at ?? 0 };
+      endpoint.lastAsPrimary = { report, at: member.absence?.at ?? member.said?.at ?? -Infinity };
     }
   }
 }

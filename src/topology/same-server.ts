@@ -31,7 +31,7 @@ export function mustWithhold(
   const { said: lastReport, absence } = leader.member;
   // Different server ids do not prove two servers: a restart since the primary's last report also
   // changes the id. So the primary has to report again, unless it has stopped answering.
-  const awaitsPrimary = !absence && (lastReport?.at ?? 0) < since;
+  const awaitsPrimary = !absence && (lastReport?.at ?? -Infinity) < since;
   // A second endpoint of the same server is kept in reserve. If it has a role already or is the
   // better address, or if the primary does not answer, `rules/further-address.ts` decides instead.
   const isSpare = endpoint.member.role === "unknown" && !absence &&

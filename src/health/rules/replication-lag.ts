@@ -116,7 +116,7 @@ export function recordLag(load: Load, figure: LagFigure, applyDelayMs = 0): void
 
 /** Whether the replica has stopped replicating. */
 export function hasStopped({ lagMs, stoppedUntil = 0 }: Load): boolean {
-  return stoppedUntil > 0 && lagMs !== undefined;
+  return stoppedUntil !== 0 && lagMs !== undefined;
 }
 
 /** Whether it has, by a finding that is recent enough for reads to avoid it. */

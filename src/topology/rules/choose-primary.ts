@@ -99,7 +99,7 @@ function chosenIfReportsFavourCopy(rivals: Rivals): Member | undefined {
   // older server whose commits wait for those replicas still answers, but makes no progress.
   const hasStalled = newer.claim?.wasReplica === true && missingTransactions(rivals) === 0;
   if (hasReplicas && (policy?.failover === "automatic" || hasStalled)) return newer;
-  const hasRestarted = (older.trend?.restartedAt ?? -Infinity) > (newer.claim?.since ?? 0);
+  const hasRestarted = (older.trend?.restartedAt ?? -Infinity) > (newer.claim?.since ?? -Infinity);
   return decision?.number === undefined && (hasReplicas || hasRestarted) ? undefined : older;
 }
 
@@ -107,7 +107,7 @@ function chosenIfReportsFavourCopy(rivals: Rivals): Member | undefined {
 function wasSeenThroughout(older: Member, newer: Member): boolean {
   const { since = 0, replicaAt = -Infinity } = newer.claim ?? {};
   const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
-  const { busySince = Infinity, busyUntil = 0 } = older.load;
+  const { busySince = Infinity, busyUntil = -Infinity } = older.load;
   const seenAt = busySince <= replicaAt + CONFIRMED_MS ? Math.max(busyUntil, replicaAt) : replicaAt;
   const coversPromotion = since - seenAt <= CONFIRMED_MS ||
     (isRestored(newer) && reportOf(newer).startedAt !== undefined);
@@ -203,8 +203,8 @@ function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefi
   const [from, to] = older.endpoint.id === assignment.to ? [newer, older] : [older, newer];
   const isValid = [newer, to].every((member) => {
     const ageMs = (reportOf(member).reportedAt ?? NaN) - earliestFork(member);
-    const since = Number.isNaN(ageMs) ? newer.claim?.since : (member.said?.at ?? 0) - ageMs;
-    return assignment.at >= (since ?? 0);
+    const since = Number.isNaN(ageMs) ? newer.claim?.since : (member.said?.at ?? -Infinity) - ageMs;
+    return assignment.at >= (since ?? -Infinity);
   });
   const isNamed = from.endpoint.id === assignment.from && to.endpoint.id === assignment.to;
   return isNamed && isValid ? to : undefined;
@@ -236,7 +236,7 @@ function isCutover({ replicas, policy }: Rivals, from: Member, to: Member): bool
  * writable host, any duration counts.
  */
 function isLastinglyReadOnly({ said: lastReport, trend, endpoint }: Member): boolean {
-  return (lastReport?.at ?? 0) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
+  return (lastReport?.at ?? -Infinity) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
     endpoint.host?.needsWrites === true;
 }
 

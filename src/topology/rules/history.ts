@@ -106,7 +106,9 @@ export function historyChange(
   const losers = recentLosers(after, now).filter(({ endpoint, absence }) =>
     !absence && !known.includes(endpoint.id)
   );
-  const writtenTo = losers.find((m) => (m.load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(reportOf(m)));
+  const writtenTo = losers.find((m) =>
+    Number.isFinite(m.load.wroteAt) && !isInReadOnlyMode(reportOf(m))
+  );
   const from = writtenTo?.endpoint.id;
   const endpoint = after.lastPrimary?.id;
   // No loss is reported for a server that merely answered before the true primary did: this process
@@ -199,10 +201,10 @@ function lossOf(
 ): Loss | undefined {
   const { transactions = Infinity, replicatedAt } = next;
   const lostTransactions = (old.transactions ?? 0) - transactions;
-  const { wroteAt = 0, acknowledgedAt = 0 } = member?.load ?? {};
+  const { wroteAt = -Infinity, acknowledgedAt = -Infinity } = member?.load ?? {};
   // The time of the acknowledgement decides, because a pooler may have held back a write that began
   // earlier, and sent it to the new primary.
-  const isTimed = isPromotion(old, next) && wroteAt > 0 && acknowledgedAt <= untilAt;
+  const isTimed = isPromotion(old, next) && wroteAt > -Infinity && acknowledgedAt <= untilAt;
   // `lastWriteAt` and `replicatedAt` are both by the former primary's clock.
   const lastWriteAt = (old.reportedAt ?? NaN) + wroteAt - at;
   const lostMs = isTimed ? Math.round(lastWriteAt - (replicatedAt ?? NaN)) : 0;

@@ -296,7 +296,7 @@ function followsByPosition(
     role === "primary" && generation === topology.epoch
   );
   // Evidence from before this server became the primary is about the former primary.
-  if (!primary || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
+  if (!primary || (member.rightSince ?? now) < (primary.claim?.since ?? -Infinity)) {
     return false;
   }
   const follows = keepsPace(member, report, primary, now);

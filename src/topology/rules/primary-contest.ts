@@ -83,7 +83,7 @@ export function unanswered(contest: Contest): readonly Member[] {
     !isFollowed || lastReport?.report.timeline !== undefined
   );
   // Two servers' transactions can only be compared at about the same time.
-  const comparedAt = Math.max(since, (newer.said?.at ?? 0) - RECENT_MS);
+  const comparedAt = Math.max(since, (newer.said?.at ?? -Infinity) - RECENT_MS);
   return [
     ...(older && (isOutOfDate(older, comparedAt) || since - missedAt > RECENT_MS) ? [older] : []),
     ...voters.filter((one) => isOutOfDate(one, changedAt) && mayFollowOlder(one, newer, older)),
@@ -151,7 +151,7 @@ export function lacksAny(contest: Contest): boolean {
   };
   if (hadMore || replicas.some(hasMore)) return true;
   if (!older?.said) return false;
-  if (!wasGone && (older.load.wroteAt ?? 0) > since) return true;
+  if (!wasGone && (older.load.wroteAt ?? -Infinity) > since) return true;
   return endsBeforeOlder(newer, older, wasGone);
 }
 

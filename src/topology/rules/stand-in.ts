@@ -65,7 +65,7 @@ export function isUnwrittenStandIn(
 ): boolean {
   if (decision?.id !== standIn.endpoint.id || returned.bar?.reason !== "abandoned") return false;
   const [before, present] = [decision.baseline, writeCountsOf(standIn)];
-  if (!before || !present || (standIn.load.wroteAt ?? 0) >= decision.at) return false;
+  if (!before || !present || (standIn.load.wroteAt ?? -Infinity) >= decision.at) return false;
   if (present.transactions === before.transactions) return true;
   // Maintenance uses transaction ids too. The counter of rows decides, once it has the last write that a client
   // can have sent before it noticed the return.

@@ -111,7 +111,7 @@ export function mayTakeWrites({ members, decision }: Topology, member: Member): 
   // Another client has seen the server as the primary, or this client has seen it as a replica.
   if (member.role === "primary" || claim?.wasReplica === true) return true;
   return others.every(({ absence }) => absence !== undefined) ||
-    (lastReport?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
+    (lastReport?.at ?? -Infinity) - (trend?.steadySince ?? -Infinity) >= DECIDERS_MS;
 }
 
 /** Why a server that runs as a primary gets no writes, if its database is the reason. */
@@ -133,7 +133,7 @@ export function mayHaveMoved({ members }: Topology, { role, trend }: Member): re
   const wanted = role === "primary" ? "foreign" : "primary";
   return members.filter((m) =>
     m.role === wanted && !m.absence &&
-    (m.said?.at ?? Infinity) < (trend?.steadySince ?? 0)
+    (m.said?.at ?? Infinity) < (trend?.steadySince ?? -Infinity)
   ).map(({ endpoint }) => endpoint.id);
 }
 

@@ -36,7 +36,7 @@ function readOnlySince(
 ): number | undefined {
   if (refusesWrites !== true && readOnlyMs === undefined) return undefined;
   // Read-only mode may have ended and begun again between two reports.
-  const isUnbroken = now - (lastReport?.at ?? 0) <= CONFIRMED_MS ||
+  const isUnbroken = now - (lastReport?.at ?? -Infinity) <= CONFIRMED_MS ||
     transactions === lastReport?.report.transactions;
   const knownSince = isUnbroken ? trend?.readOnlySince : undefined;
   return Math.min(knownSince ?? now, now - (readOnlyMs ?? 0));

@@ -11,6 +11,7 @@ import type { HoldfastEvent } from "../../../src/model/event.ts";
 import type { EventOf } from "../../../src/observability/event-bus.ts";
 import type { EndpointOptions, HoldfastOptions } from "../../../src/options/types.ts";
 import type { Connector } from "../../../src/ports/connector.ts";
+import type { Clock } from "../../../src/ports/runtime.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
 import { server } from "../../support/stage/mod.ts";
 import { type VirtualClock, virtualRuntime } from "../../support/virtual.ts";
@@ -63,9 +64,18 @@ export class Platform {
     return address;
   }
 
-  /** A client that has asked no endpoint yet. */
-  create(endpoints: readonly EndpointOptions[], options: Partial<HoldfastOptions> = {}): Holdfast {
-    return createHoldfastOn(this.#runtime, {
+  /** A client that has asked no endpoint yet. As in a new process, its clock starts at 0: what the store has recorded is before that. */
+  create(
+    endpoints: readonly EndpointOptions[],
+    options: Partial<HoldfastOptions> = {},
+    warn?: (line: string) => void,
+  ): Holdfast {
+    const startedAt = Math.floor(this.clock.now());
+    // A rounding error of the younger clock would be no time on the older one.
+    const after: Clock["after"] = (delayMs, wake) =>
+      this.clock.after(delayMs > 0 ? Math.max(delayMs, 1e-6) : delayMs, wake);
+    const clock = { now: () => this.clock.now() - startedAt, after, background: after };
+    return createHoldfastOn({ ...this.#runtime, clock, ...(warn && { warn }) }, {
       endpoints,
       observer: (event) => this.events.push(event),
       ...options,
