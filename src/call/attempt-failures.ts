@@ -117,12 +117,16 @@ export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailu
   return new LocalFailure({ kind: "timeout", scope: "client", executed: "unknown" }, message);
 }
 
-/** The attempt is given up because of a silence (`rules/silence.ts`). */
+/**
+ * The attempt is given up because of a silence (`rules/silence.ts`). A server that has answered before may only pause, so
+ * the retry budget keeps its queue from moving to the others all at once.
+ */
 export function endpointSilent(attempt: RunningAttempt): LocalFailure {
   const executed = isSent(attempt) ? "unknown" : "no";
   const message = "The server fell silent";
   const failure = new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
-  return executed === "no" ? asMove(failure, attempt.operation.scope.client) : failure;
+  const isMove = executed === "no" && attempt.endpoint.answered === 0;
+  return isMove ? asMove(failure, attempt.operation.scope.client) : failure;
 }
 
 /**

@@ -256,9 +256,9 @@ function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: numbe
   } else suspect(client, endpoint);
 }
 
-/** Whether the read can still move if the retry budget refuses its copy. */
-function movesWithoutBudget<R>({ lease, operation }: Attempt<R>): boolean {
-  return !lease && !operation.scope.client.settings.isRetryBudgetGiven;
+/** Whether the read can still move if the retry budget refuses its copy (`endpointSilent`). */
+function movesWithoutBudget<R>({ lease, endpoint, operation }: Attempt<R>): boolean {
+  return !lease && endpoint.answered === 0 && !operation.scope.client.settings.isRetryBudgetGiven;
 }
 
 /** Limits the silence of a sent read that gets no copy. Returns when to check again. */
