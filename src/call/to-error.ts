@@ -24,6 +24,7 @@ import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import { columnCaseAdvice } from "../outcomes/column-advice.ts";
+import { lastingRefusalAdvice } from "../outcomes/lasting.ts";
 import { listAdvice } from "../outcomes/list-advice.ts";
 import { fullPoolAdvice } from "../outcomes/full-pool-advice.ts";
 import { redact } from "../outcomes/redact.ts";
@@ -194,13 +195,14 @@ function errorOfKind(
     case "misconfigured":
   }
   // Advice follows the first sentence, and stays at the end.
-  const text = message.replace(
+  const text = message.replace(/\.$/, "").replace(
     /(?=\. [A-Z])|$/,
     () => ` ${where}; no further attempt, because ${because}`,
   );
   const { client } = operation.scope;
   const wait = client.hooks.describeWait(client, operation);
-  const advice = fullPoolAdvice(last.failure);
+  const advice = fullPoolAdvice(last.failure) +
+    lastingRefusalAdvice({ kind: outcome.kind, message });
   return new UnavailableError(worded(text + wait + advice) + passedOver(client), facts);
 }
 
@@ -249,7 +251,7 @@ export function noEndpointError(
     kind: lastError?.kind,
     ...detailsOfLastError(lastError),
   };
-  const wait = client.hooks.describeWait(client, operation);
+  const wait = client.hooks.describeWait(client, operation) + lastingRefusalAdvice(lastError);
   const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {
     // The call has waited for an answer, and the failures were too few to open the circuit.
@@ -269,7 +271,8 @@ export function noEndpointError(
   // An endpoint of unknown role that fails may be the one that is needed: the topology is not what is wrong.
   const unasked = among.find((one) => one.member.role === "unknown" && lastErrorOf(one));
   if (unasked) {
-    const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${lastErrorOf(unasked)?.message}`;
+    const reason = lastErrorOf(unasked)?.message.replace(/\.$/, "");
+    const cause = `Endpoint "${unasked.id}"${atAddress(unasked)}: ${reason}`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
     return new UnavailableError((among.length === 1 ? cause : cause + others) + wait, facts);

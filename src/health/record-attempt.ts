@@ -88,8 +88,8 @@ export function reportFailure(
     case "endpoint":
       if (outcome.kind === "overloaded") lowerLimit(client, endpoint);
       // A full server still serves callers that have a connection: an open circuit would stop those
-      // too.
-      if (outcome.kind === "overloaded" && outcome.isThere === true) {
+      // too. A used-up quota is refused at once, and an open circuit would outlast an upgrade.
+      if (outcome.kind !== "unavailable" && outcome.isThere === true) {
         return reportOvertaken(client, endpoint, round);
       }
       return reportEndpointFailure(client, endpoint, outcome.kind, {

@@ -86,8 +86,9 @@ export function listenError(thrown: unknown, on: HealthEndpoint | undefined): Ho
 
 /** Whether a failed connect shows a database that is waking up. No probe may have found that yet. */
 export function showsWaking(thrown: unknown, on: HealthEndpoint | undefined): boolean {
-  return on?.connector.scalesToZero === true &&
-    classifyFailure(asFailure(thrown), "postgres").isThere === true;
+  if (on?.connector.scalesToZero !== true) return false;
+  const { kind, isThere } = classifyFailure(asFailure(thrown), "postgres");
+  return isThere === true && kind !== "misconfigured";
 }
 
 /** Whether another attempt would fail in the same way, until somebody changes the configuration. */

@@ -49,8 +49,8 @@ export interface Outcome {
   /** How long to wait before another try, if the server said so. */
   readonly retryAfterMs?: number;
   /**
-   * The server is up but cannot serve this client now: it is full, or it accepted the connection and does not
-   * answer yet, as a database that wakes up.
+   * The server is up but cannot serve this client now: it is full, its quota is used up, or it accepted the connection
+   * and does not answer yet, as a database that wakes up.
    */
   readonly isThere?: true;
   /** The HTTP API passed the failure on after its own retries. Retrying here as well would multiply them. */

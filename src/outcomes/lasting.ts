@@ -23,3 +23,21 @@ export function lastingCause(
   }
   return RESOURCE.test(sqlState) ? "resource" : undefined;
 }
+
+/** Neon refuses all logins until the next billing period. A quoted word is a name. */
+export const QUOTA_USED_UP: RegExp = /\bquota\b(?!["'])/i;
+/** Supavisor refuses all logins of an address for two minutes, after ten wrong passwords (`circuit_breaker.ex`). */
+export const LOGINS_BLOCKED: RegExp = /too many authentication (?:failures|errors)/i;
+
+/** The sentence to append to the message of a refused login that no wait would end; empty if it needs none. */
+export function lastingRefusalAdvice(
+  error: { readonly kind: string; readonly message: string } | undefined,
+): string {
+  if (error?.kind !== "misconfigured") return "";
+  if (QUOTA_USED_UP.test(error.message)) {
+    return ". The database serves no call until its quota renews or is raised";
+  }
+  return LOGINS_BLOCKED.test(error.message)
+    ? ". The pooler blocks this address for two minutes after wrong passwords: stop every client that has an old one"
+    : "";
+}

@@ -7,13 +7,16 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { FULL, MISCONFIGURED, NOT_READY, outcome, OVERLOADED } from "./outcome.ts";
+import { QUOTA_USED_UP } from "./lasting.ts";
+import { FULL, MISCONFIGURED, NOT_READY, outcome, OVER_QUOTA, OVERLOADED } from "./outcome.ts";
 
 /** The first match counts. */
 const messages = lazy((): readonly (readonly [RegExp, Outcome])[] => [
   [/connections? attempts|acquire permit|rate limit|too many (requests|connections)/i, FULL],
   [/^sorry, too many clients|^remaining connection slots/i, FULL],
-  [/\bquota\b|limit of concurrently active endpoints/i, OVERLOADED],
+  [QUOTA_USED_UP, OVER_QUOTA],
+  // Another compute may be suspended at any moment.
+  [/limit of concurrently active endpoints/i, OVERLOADED],
   // Callers with another IP address may still be accepted.
   [
     /not allowed to connect to this endpoint|from a blocked network/i,
@@ -36,6 +39,7 @@ const messages = lazy((): readonly (readonly [RegExp, Outcome])[] => [
   [/^authentication (error(?!,)|protocol violation)/i, MISCONFIGURED],
   [/^password authentication failed|not allowed to connect/i, MISCONFIGURED],
   [/^(database|role) ".*" (does not exist|is not permitted to log in)/i, MISCONFIGURED],
+  [/^connection is insecure|^inconsistent project name|^common name inferred/i, MISCONFIGURED],
   [/^malformed endpoint|endpoint (id )?is not specified/i, MISCONFIGURED],
   [/^the (requested )?(endpoint|project|branch)\b.*\b(not|disabled)\b/i, MISCONFIGURED],
 ]);

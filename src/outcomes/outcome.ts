@@ -34,6 +34,13 @@ export const NOT_READY: Outcome = {
  * avoids a failed login with every query. Law 7 keeps the endpoint available to other clients.
  */
 export const MISCONFIGURED: Outcome = { kind: "misconfigured", scope: "endpoint", executed: "no" };
+/** The account's quota is used up. No wait ends that, and the first call after an upgrade is served. */
+export const OVER_QUOTA: Outcome = {
+  kind: "misconfigured",
+  scope: "endpoint",
+  executed: "no",
+  isThere: true,
+};
 /**
  * Scope "client": the endpoint is healthy, and the client's topology is out of date. A healthy replica must not
  * lose its traffic for that.

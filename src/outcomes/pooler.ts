@@ -8,6 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { LOGINS_BLOCKED } from "./lasting.ts";
 import { MISCONFIGURED, OUR_LIMIT, OVERLOADED, STATEMENT, UNAVAILABLE } from "./outcome.ts";
 
 /** Why a pooler refused a login or a statement. */
@@ -51,6 +52,12 @@ const messages = lazy((): readonly Message[] => [
   // session (`pause_client`, `pool_client_maint`).
   ["08P01", /^query_wait_timeout/, "busy"],
   ["08P01", /^no more connections allowed|^client connections exceeded/, "full"],
+  // Since version 1.24 it repeats the server's reason.
+  [
+    "08P01",
+    /^server login has been failing.*(?:authentication failed|does not exist)/,
+    "misconfigured",
+  ],
   ["08P01", /^server login has been failing/, "noServer"],
   ["08P01", /^client_login_timeout|^(?:server|pooler is) shutting down$/, "unavailable"],
   ["08P01", /^client_idle_timeout|^prepared statement (?:did not exist|name is already)/, "closed"],
@@ -64,9 +71,25 @@ const messages = lazy((): readonly Message[] => [
   ["XX000", /^Max client connections reached|^MaxClientsInSessionMode/i, "full"],
   ["XX000", /^\(ECHECKOUTTIMEOUT\)|^Unable to check out \w+ from the pool/, "busy"],
   ["XX000", /^\(E(?:CHECKOUTRETRIES|POOLCHECKOUT)\)/, "unavailable"],
+  // The answer to a statement for which it had no server session, and could open none (`db_handler.ex`).
+  ["08006", /^Failed to connect to database: /, "noServer"],
+  // This block lasts 30 s, and began before the call.
   ["XX000", /^\(ECIRCUITBREAKER\) too many failed attempts to connect/, "noServer"],
+  ["XX000", LOGINS_BLOCKED, "misconfigured"],
+  ["XX000", /^\(EAUTHQUERY\) (?:user not found|no auth_query|unsupported|MD5)/, "misconfigured"],
   ["XX000", /^\(E(?:NOTFOUND|NOIDENTIFIER)\)|^Tenant or user not found/, "misconfigured"],
-  ["XX000", /^\(E(?:SSLREQUIRED|ADDRNOTALLOWED|INVALIDUSERINFO)\)/, "misconfigured"],
+  [
+    "XX000",
+    /^\(E(?:SSLREQUIRED|ADDRNOTALLOWED|INVALIDUSERINFO|BANNED|MULTIPLEUSERS)\)/,
+    "misconfigured",
+  ],
+
+  // pgpool-II, for a wrong password and for a user that it has no password of.
+  [
+    "XX000",
+    /^(?:md5 )?authentication failed$|^failed to authenticate with backend/,
+    "misconfigured",
+  ],
 
   // PgCat (`src/client.rs`). It says "AllServersDown" also when the wait for a busy pool is over.
   ["58000", /^could not get connection from the pool/, "busy"],

@@ -16,6 +16,7 @@ import {
   DISCONNECTED,
   MISCONFIGURED,
   outcome,
+  OVER_QUOTA,
   OVERLOADED,
   READ_ONLY,
   STATEMENT,
@@ -43,6 +44,8 @@ export const loginErrors: () => CodeTable = lazy(() =>
     // Starting up, shutting down, in recovery, and every error of a proxy about the server behind it.
     ["", UNAVAILABLE],
     ["53", OVERLOADED],
+    // "configuration limit exceeded", which PostgreSQL itself never says at a login.
+    ["53400", OVER_QUOTA],
     // Wrong password, no such role, refused by pg_hba, no such database.
     ["28 3D", MISCONFIGURED],
     // "permission denied for database", an unknown or wrong setting among the startup parameters.

@@ -29,7 +29,7 @@ export function recordFailedConnect(
   // A connect that was cancelled proves nothing.
   if (!(failure instanceof Failure) || failure.code === "ABORT_ERR") return;
   const { isThere = false, kind } = classifyFailure(failure, dialect);
-  counts.wasReached = isThere;
+  counts.wasReached = isThere && kind !== "misconfigured";
   counts.hasFullReport ||= isThere && kind === "overloaded";
 }
 

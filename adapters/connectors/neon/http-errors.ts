@@ -13,7 +13,13 @@
 
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import { judgeNeonLogin } from "../../../src/outcomes/neon.ts";
-import { FULL, MISCONFIGURED, NOT_READY, OVERLOADED } from "../../../src/outcomes/outcome.ts";
+import {
+  FULL,
+  MISCONFIGURED,
+  NOT_READY,
+  OVER_QUOTA,
+  OVERLOADED,
+} from "../../../src/outcomes/outcome.ts";
 import { isUnsentStatus } from "../../shared/fetch/no-response.ts";
 import { serverFailure } from "../../shared/postgres/protocol/failure.ts";
 import type { ServerFields } from "../../shared/postgres/protocol/error-fields.ts";
@@ -35,7 +41,9 @@ const CALLER_REFUSED: NeonErrorClass = {
   judged: { kind: "misconfigured", scope: "client", executed: "no" },
 };
 const TOO_MANY: NeonErrorClass = { origin: "server", phase: "connecting", code: "53300" };
-const OVER_QUOTA: NeonErrorClass = { origin: "server", phase: "connecting", code: "53400" };
+const QUOTA_EXCEEDED: NeonErrorClass = { origin: "server", phase: "connecting", code: "53400" };
+/** The project has as many active computes as it may. */
+const AT_LIMIT: NeonErrorClass = { ...QUOTA_EXCEEDED, judged: OVERLOADED };
 const NO_COMPUTE: NeonErrorClass = { origin: "network", phase: "connecting", judged: NOT_READY };
 /** The request did not reach the proxy, or only a part of it did. */
 const NOT_RECEIVED: NeonErrorClass = { origin: "network", phase: "connecting" };
@@ -76,7 +84,7 @@ const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
 /** Classification by status, for unknown messages. `classifyStatus` handles the statuses that are not listed. */
 const STATUSES: ReadonlyMap<number, NeonErrorClass> = new Map([
   [401, LOGIN_REFUSED],
-  [402, OVER_QUOTA],
+  [402, QUOTA_EXCEEDED],
   [403, LOGIN_REFUSED],
   // The URL does not serve Neon's SQL API.
   [404, { origin: "server", phase: "connecting", code: "HTTP_404" }],
@@ -150,7 +158,8 @@ export function loginRefusal(fields: ServerFields): Failure {
 function classifyMessage(message: string): NeonErrorClass | undefined {
   const judged = judgeNeonLogin(message);
   if (judged === FULL) return TOO_MANY;
-  if (judged === OVERLOADED) return OVER_QUOTA;
+  if (judged === OVER_QUOTA) return QUOTA_EXCEEDED;
+  if (judged === OVERLOADED) return AT_LIMIT;
   const ofRequest = MESSAGES.find(([text]) => text.test(message))?.[1];
   if (ofRequest !== undefined || judged === undefined) return ofRequest;
   if (judged === NOT_READY) return NO_COMPUTE;

@@ -31,6 +31,7 @@ import {
 import {
   connectionFailure,
   copyRefused,
+  forwardedLoginFailure,
   isSessionEnd,
   notRun,
   serverFailure,
@@ -485,10 +486,7 @@ export class Pipeline {
     // During the login, an error is a connection failure, unless it evidently responds to a login query.
     const isAnswer = this.state !== "startup" || this.#request?.steps[0]?.result !== undefined ||
       (this.status.key !== undefined && isUnsupportedOrForbidden(fields.code));
-    const hasServer = this.inTransaction || this.#phase === "answering";
-    const failure = this.parts.isHyperdrive
-      ? hyperdriveFailure(serverFailure(fields, this.#phase), hasServer)
-      : undefined;
+    const failure = this.#proxyFailure(fields);
     const endsSession = !isAnswer || isFatal(fields) || failure?.connection === "broken";
     if (endsSession || !this.#step || this.#request?.defersSync) {
       return this.end(failure ?? serverFailure(fields, this.#phase));
@@ -496,5 +494,14 @@ export class Pipeline {
     this.#isAnswering = true;
     this.#error = failure ?? fields;
     this.#step.decodeRest();
+  }
+
+  /** A proxy logs in to its server when a statement needs that. `undefined`: the error is the server's answer. */
+  #proxyFailure(fields: ServerFields): Failure | undefined {
+    const hasServer = this.inTransaction || this.#phase === "answering";
+    if (this.parts.isHyperdrive) {
+      return hyperdriveFailure(serverFailure(fields, this.#phase), hasServer);
+    }
+    return this.status.isPooled && !hasServer ? forwardedLoginFailure(fields) : undefined;
   }
 }

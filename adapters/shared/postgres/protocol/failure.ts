@@ -123,6 +123,19 @@ export function serverFailure(
   });
 }
 
+/** The refusals of a login that Supavisor passes only to the client for which it logged in (`db_handler.ex`). */
+const FORWARDED_LOGIN_CODES = /^(?:57P03|53300|28000|28P01)$/;
+
+/**
+ * For a pooler's client that has no server session: the failure of the login that its statement needed, which has not run
+ * then. Supavisor sends a missing database or privilege to all clients, also to those whose statements run.
+ */
+export function forwardedLoginFailure(fields: ServerFields): Failure | undefined {
+  const isLogin = isFatal(fields) && fields.where === undefined &&
+    FORWARDED_LOGIN_CODES.test(fields.code ?? "");
+  return isLogin ? serverFailure(fields, "connecting") : undefined;
+}
+
 /** Appends a remedy to PgBouncer's terse error messages. */
 function explained(message: string): string {
   if (/^unsupported startup parameter(?: in options)?: \w/.test(message)) {

@@ -151,7 +151,7 @@ describe.skipIf(missing)(`errors ${missing ?? ""}`, () => {
       "overloaded endpoint no",
     ],
     ["no permit", proxyError(500, TOO_MANY), "overloaded endpoint no"],
-    ["over quota", proxyError(500, QUOTA), "overloaded endpoint no"],
+    ["over quota", proxyError(500, QUOTA), "misconfigured endpoint no"],
     ["no such endpoint", proxyError(400, NO_ENDPOINT), "misconfigured endpoint no"],
     [
       "a password the proxy refuses",

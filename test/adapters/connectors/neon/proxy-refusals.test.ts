@@ -62,7 +62,8 @@ async function outcomeOf({ status, body }: Answered): Promise<string> {
 }
 
 function meaningOf(failure: Failure): string {
-  return said(failure) + (classifyFailure(failure, "postgres").isThere ? " waits" : "");
+  const { isThere, kind } = classifyFailure(failure, "postgres");
+  return said(failure) + (isThere && kind !== "misconfigured" ? " waits" : "");
 }
 
 const NOT_READY = "unavailable endpoint no waits";
@@ -84,7 +85,7 @@ const OUTCOMES: Readonly<Record<keyof typeof ANSWERS, string>> = {
   lostLocalProxy: IN_DOUBT,
   cancelled: IN_DOUBT,
   lostCompute: IN_DOUBT,
-  quota: "overloaded endpoint no",
+  quota: "misconfigured endpoint no",
   disabled: "misconfigured endpoint no",
   noPrivilege: "misconfigured endpoint no",
   wrongPath: "misconfigured endpoint no",
@@ -125,7 +126,9 @@ test.each([
   ["Too many connections attempts", FULL],
   ["Failed to acquire permit to connect to the database.", FULL],
   ["sorry, too many clients already", FULL],
-  ["Your project has exceeded the compute time quota", "overloaded endpoint no"],
+  ["Your project has exceeded the compute time quota", "misconfigured endpoint no"],
+  ["You have reached the limit of concurrently active endpoints", "overloaded endpoint no"],
+  ["connection is insecure (try using `sslmode=require`)", "misconfigured endpoint no"],
   ["Control plane request failed: endpoint is disabled", "misconfigured endpoint no"],
   ["The endpoint has been disabled.", "misconfigured endpoint no"],
   ["password authentication failed for user 'app'", "misconfigured endpoint no"],

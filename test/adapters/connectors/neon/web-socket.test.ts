@@ -59,7 +59,7 @@ describe.skipIf(missing)(`Neon's WebSocket ${missing ?? ""}`, () => {
     ],
     [
       "Your account or project has exceeded the compute time quota. Upgrade your plan to increase limits.",
-      "overloaded endpoint no",
+      "misconfigured endpoint no",
     ],
     ["password authentication failed for user 'app'", "misconfigured endpoint no"],
     [

@@ -5,7 +5,13 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../../mod.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
+import {
+  type Cluster,
+  startCluster,
+  startPgpool,
+  whyNoCluster,
+  whyNoPgpool,
+} from "../../../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../../../support/cluster/pooler.ts";
 import { frame } from "../messages.ts";
 
@@ -137,6 +143,87 @@ describe.skipIf(missing)(`behind a proxy ${missing ?? ""}`, () => {
     );
   });
 
+  describe("that answers a statement with the failure of its own login, as Supavisor does", () => {
+    const fatal = (code: string, message: string): Buffer =>
+      frame("E", Buffer.from(`SFATAL\0C${code}\0M${message}\0\0`));
+    const NO_SERVER = fatal("08006", "Failed to connect to database: {:error, :econnrefused}");
+
+    /** The answer to the first write is replaced. With `isRun`, the server has committed it. */
+    async function writeThrough(
+      refusal: Buffer,
+      isRun: boolean,
+    ): Promise<{ executed: unknown; stored: unknown }> {
+      await cluster.primary.query("drop table if exists refused; create table refused (n int)");
+      await cluster.primary.query("grant all on refused to public");
+      let state = "armed";
+      let executed: unknown;
+      const requests = (): Rewrite => (type, body) => {
+        if (state !== "armed" || !body.includes("insert into refused")) return PASS(type, body);
+        state = "refusing";
+        const text = body.toString("latin1").replace("values (1)", "select 1 where false");
+        return PASS(type, isRun ? body : Buffer.from(text, "latin1"));
+      };
+      const answers = (): Rewrite => (type, body) => {
+        if (state !== "refusing") return OWN_KEY(type, body);
+        if (type !== "Z") return [];
+        state = "over";
+        return [refusal];
+      };
+      await behind(requests, async (db) => {
+        await db.query("select 1");
+        executed = await db.query("insert into refused values (1)")
+          .then(() => "yes", (error) => error.executed);
+      }, answers);
+      expect(state).toBe("over");
+      return { executed, stored: (await cluster.primary.query("table refused")).length };
+    }
+
+    test.each([
+      ["08006", NO_SERVER],
+      ["57P03", fatal("57P03", "the database system is starting up")],
+      ["53300", fatal("53300", "sorry, too many clients already")],
+    ])("the write is sent again after %s", async (_, refusal) => {
+      expect(await writeThrough(refusal, false)).toEqual({ executed: "yes", stored: 1 });
+    });
+
+    test.each([
+      ["3D000", 'database "shop" does not exist'],
+      ["42501", 'permission denied for database "shop"'],
+      ["57P01", "terminating connection due to administrator command"],
+      ["08006", "connection to database lost"],
+    ])(
+      "the write stays ambiguous after %s, which a running statement gets too",
+      async (code, text) => {
+        expect(await writeThrough(fatal(code, text), true)).toEqual({
+          executed: "unknown",
+          stored: 1,
+        });
+      },
+    );
+
+    test("a session's write is not sent again if the query for its position finds no server", async () => {
+      await cluster.primary.query("create table placed (n int); grant all on placed to public");
+      let state = "armed";
+      const answers = (): Rewrite => (type, body) => {
+        if (state === "armed" && type === "C" && body.includes("INSERT")) state = "written";
+        else if (state === "written" && type === "Z") state = "committed";
+        else if (state === "committed") {
+          state = "over";
+          return [NO_SERVER];
+        }
+        return OWN_KEY(type, body);
+      };
+      await behind(() => PASS, async (db) => {
+        const session = db.session();
+        await session.query("insert into placed values (1)");
+        await session.bookmark();
+        await session.query("select 1");
+      }, answers);
+      expect(state).toBe("over");
+      expect(await cluster.primary.query("table placed")).toHaveLength(1);
+    });
+  });
+
   test("a write without a result is no success", async () => {
     const dropping = (): Rewrite => (type, body) =>
       type === "C" && body.includes("CREATE") ? [] : PASS(type, body);
@@ -198,4 +285,14 @@ describe.skipIf(missing)(`behind a proxy ${missing ?? ""}`, () => {
       expect(most.bytes).toBeLessThan(1_000_000);
     },
   );
+});
+
+test.skipIf(missing ?? whyNoPgpool())("pgpool-II's refusal of a login is no outage", async () => {
+  await using cluster = await startCluster({ replicas: 1, auth: "scram-sha-256" });
+  await using pgpool = await startPgpool(cluster);
+  for (const wrong of [{ password: "wrong" }, { username: "nobody" }]) {
+    const { href } = Object.assign(new URL(pgpool.url()), wrong);
+    await using db = createHoldfast({ endpoints: [{ id: "a", connector: postgres(href) }] });
+    await expect(db.query("select 1")).rejects.toMatchObject({ kind: "misconfigured" });
+  }
 });
