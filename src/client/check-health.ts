@@ -13,6 +13,7 @@ import { noteOperatorCheck, runDueProbes } from "../health/probes/monitor.ts";
 import { blockingError } from "../health/unavailable-reason.ts";
 import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
 import { reportLagNews } from "../sharing/shared-lag.ts";
+import { hasRecordedAnswer } from "../sharing/shared-state.ts";
 import { startBackgroundTasks } from "./background-tasks.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import { confirmReturn, isReturnUnconfirmed } from "./confirm-return.ts";
@@ -149,7 +150,8 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   const { connector, lastError, member } = endpoint;
   const isForReadiness = question === "readiness";
   // Declared roles may be wrong, and calls do not always show that.
-  if (isForReadiness && endpoint.roleCheck.checkedAt === -Infinity) return -1;
+  const isUnchecked = endpoint.roleCheck.checkedAt === -Infinity;
+  if (isForReadiness && isUnchecked && !isRecordedAsWell(client, endpoint)) return -1;
   // A database that scales to zero is left asleep.
   if (connector.scalesToZero === true && !(isForReadiness && lastError)) return Infinity;
   const isSought = mayBePrimary(endpoint) || ![...client.endpoints.values()].some(canServeWrites);
@@ -160,6 +162,14 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   if (member.draining || isLeftToOthers) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.
   return 1.2 * (client.settings.probe.intervalMs || Infinity);
+}
+
+/** Whether the store has the role of a database that scales to zero, and nothing against it. */
+function isRecordedAsWell({ sharedState }: ClientState, endpoint: EndpointState): boolean {
+  const { connector, id, member, circuit, shared: { downSince, suspicion } } = endpoint;
+  return connector.scalesToZero === true && sharedState !== undefined &&
+    hasRecordedAnswer(sharedState, id) && member.role !== "unknown" &&
+    circuit.phase === "closed" && downSince === undefined && suspicion === undefined;
 }
 
 function mayBePrimary({ member: { role } }: EndpointState): boolean {

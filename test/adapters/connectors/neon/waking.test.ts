@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
+import { memoryStore } from "../../../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startDouble } from "./double.ts";
@@ -113,6 +114,34 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
     });
     await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
     expect(await db["~checkHealth"]("readiness", () => {})).toBe(true);
+  });
+
+  test("is woken by the first question for readiness only, of all clients of a store", async () => {
+    await using double = await startDouble(cluster.primary.port);
+    const store = memoryStore();
+    async function ask(): Promise<{ isReady: boolean; requests: number }> {
+      const before = double.requests;
+      const kept: Promise<unknown>[] = [];
+      const endpoints = [{ id: "a", connector: neon(double.options()) }];
+      const db = createHoldfast({ endpoints, store });
+      const isReady = await db["~checkHealth"]("readiness", (work) => kept.push(work));
+      await Promise.all(kept);
+      await db.close();
+      return { isReady, requests: double.requests - before };
+    }
+    expect(await ask()).toEqual({ isReady: true, requests: 1 });
+    expect(await ask()).toEqual({ isReady: true, requests: 0 });
+
+    // A failure that the store knows of is checked.
+    double.fault = { kind: "answer", ...ANSWERS.noCompute };
+    const endpoints = [{ id: "a", connector: neon(double.options()) }];
+    const caller = createHoldfast({ endpoints, store });
+    await expect(caller.query("select 1", [], { timeoutMs: 1_500 })).rejects.toMatchObject({
+      executed: "no",
+    });
+    await caller.close();
+    double.fault = { kind: "none" };
+    expect((await ask()).requests).toBeGreaterThan(0);
   });
 
   test.each(["refuses", "is silent"])(
