@@ -62,7 +62,11 @@ export interface HealthSettings extends TopologySettings {
   readonly execution: { readonly timeout: { readonly queryMs: number } };
   readonly readPreference: ReadPreference;
   readonly circuit: CircuitOptions;
-  readonly buffer: { readonly waitsForRecovery: boolean };
+  readonly buffer: {
+    readonly windowMs: number;
+    readonly expectsFailover: boolean;
+    readonly waitsForRecovery: boolean;
+  };
   readonly probe: ProbeSettings;
   readonly outlier: OutlierSettings;
   readonly recovery: LadderOptions & TopologySettings["recovery"];

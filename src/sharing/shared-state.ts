@@ -57,6 +57,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     startedAt: Infinity,
 
     counts: { syncs: 0, failures: 0, granted: 0 },
+    askedAgainUntil: undefined,
     cached: undefined,
     untranslated: undefined,
     syncingSince: undefined,

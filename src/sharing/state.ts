@@ -83,7 +83,9 @@ export interface SharingOperation extends Operation {
 export interface SharedState {
   readonly store: Store;
   /** `sync` of `sync.ts`, for code that must not bring it along where there is no store. */
-  readonly sync: (client: SharingClient, share: SharedState) => Promise<void>;
+  readonly sync: (client: SharingClient, share: SharedState, limitMs?: number) => Promise<void>;
+  /** Until when calls wait for the second request to a store that has not answered the first; `undefined`: none was sent. */
+  askedAgainUntil: number | undefined;
   /** The name under which this process reports, drawn at random with the first report. */
   reporter: string;
   cached: CachedSnapshot | undefined;

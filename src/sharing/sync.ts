@@ -32,11 +32,19 @@ import { warn } from "../observability/warnings.ts";
 const OVERLOADED_MS = 10_000;
 
 /** Syncs once if the circuit breaker of the store allows it. Never rejects. */
-export function sync(client: SharingClient, sharedState: SharedState): Promise<void> {
-  return inBackground(client.runtime, () => exchangeState(client, sharedState));
+export function sync(
+  client: SharingClient,
+  sharedState: SharedState,
+  limitMs?: number,
+): Promise<void> {
+  return inBackground(client.runtime, () => exchangeState(client, sharedState, limitMs));
 }
 
-async function exchangeState(client: SharingClient, sharedState: SharedState): Promise<void> {
+async function exchangeState(
+  client: SharingClient,
+  sharedState: SharedState,
+  limitMs: number | undefined,
+): Promise<void> {
   const { clock, random } = client.runtime;
   const startedAt = clock.now();
   if (client.over || !admits(sharedState.circuit, startedAt, STORE_CIRCUIT)) return;
@@ -57,6 +65,7 @@ async function exchangeState(client: SharingClient, sharedState: SharedState): P
     const snapshot = await ask(
       client,
       (terms) => sharedState.store.sync(report, { ...terms, onRead }),
+      limitMs,
     );
     succeed(client, sharedState, startedAt);
     // The store has received the results of these trials.

@@ -7,6 +7,7 @@
 
 import { CREDENTIALS_FAILED } from "../../model/failure.ts";
 import { spareAttempts } from "../../health/hosts.ts";
+import { isInLongOutage } from "../../health/long-outage.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decide, type Situation } from "../rules/retry.ts";
 import { delayBefore } from "../rules/retry-delay.ts";
@@ -129,11 +130,13 @@ function situationOf(
   const connectMs = hasOther || outcome.kind !== "unavailable"
     ? Infinity
     : operation.connectBy - now;
+  // One attempt finds out whether a long outage is over. Each further one might take a connect's timeout.
+  const isGone = !hasOther && outcome.kind === "unavailable" && isInLongOutage(client, endpoint);
   return {
     isLasting,
     outcome,
     attempt: countedAttempts(operation),
-    maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
+    maxAttempts: isGone ? 1 : retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,
     remainingMs: Math.min(remainingMs(operation, now), connectMs),

@@ -17,6 +17,8 @@
  * @module
  */
 
+import { MOST_WINDOWS } from "../../health/rules/probe-schedule.ts";
+
 /** The numbers of the option `buffer` that the reducer reads. */
 export interface BufferingLimits {
   readonly windowMs: number;
@@ -57,9 +59,6 @@ export const notBuffering: Buffering = {
   maxAdmitted: 0,
   noneBefore: undefined,
 };
-
-/** A call may wait for one window, and one buffering lasts for so many at most (as in Vitess). */
-const MOST_WINDOWS = 2;
 
 /** The next state. The same reference means that nothing changed. */
 export function stepBuffering(

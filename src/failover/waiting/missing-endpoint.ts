@@ -14,7 +14,12 @@ import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
-import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
+import {
+  hasAnswered,
+  hasOnlyLongOutages,
+  refusingPrimary,
+  unheardEndpoint,
+} from "./primary-availability.ts";
 import { pollQueue } from "./poll-queue.ts";
 import { ensureRounds } from "./probe-rounds.ts";
 import {
@@ -128,6 +133,8 @@ function leave(
     if (call.until === operation.connectBy) throw connectTimeoutError(cause());
     throw policy.failsWith === "cause" ? cause() : noPrimaryError(client, call);
   }
+  // The search has just asked them.
+  if (policy.awaits === "search" && hasOnlyLongOutages(client, operation)) throw cause();
   // What the call has found out is from before the change that it waited for.
   operation.tried = operation.tried.filter((id) => {
     const endpoint = client.endpoints.get(id);

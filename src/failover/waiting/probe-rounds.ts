@@ -33,7 +33,7 @@ import { answeredAt } from "../../topology/last-answer.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 import { isProbeUnderWay } from "../../health/probes/cross-request-probe.ts";
-import { takeRequestedProbes } from "../../health/probes/monitor.ts";
+import { takeRequestedProbes, unansweredCheckAt } from "../../health/probes/monitor.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
 const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: SLOW_ROUND_MS };
@@ -195,9 +195,11 @@ function probeAndAdmit(
   if (overtaking) scope.keep(overtaking.then(admit));
 }
 
-/** Counts a probe, unless the endpoint is full or wakes up, and its pause is not over. A new call shortens the pause. */
+/** Counts a probe, unless its pause is not over: the endpoint has never answered, is full or wakes up. */
 function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number): boolean {
   const { waitQueue, runtime } = scope.client;
+  // A request's logins have their own backoff (`rules/subrequests.ts`).
+  if (!scope.isRequest && now < unansweredCheckAt(scope.client, endpoint)) return false;
   // Neon limits the attempts to wake a compute (`proxy/src/control_plane/errors.rs`).
   const isPaced = endpoint.lastError?.kind === "overloaded" || isWaking(endpoint);
   if (!isPaced || scope.poolOf(endpoint).hasIdle) return true;
@@ -205,6 +207,7 @@ function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number)
   const last = fullProbes.get(endpoint);
   let count = 1;
   if (last && answeredAt(endpoint) < last.askedAt) {
+    // A new call shortens the pause.
     const pauseMs = untriedAt >= last.askedAt
       ? Math.min(last.pauseMs, 1.5 * ROUND_MS)
       : last.pauseMs;

@@ -8,13 +8,14 @@
 import type { MissingFacts } from "../../call/state.ts";
 import { POLL_MS } from "../../time/poll-pause.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
+import { isInLongOutage, longOutageMs } from "../../health/long-outage.ts";
 import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
 import { isReached } from "../../pool/reached.ts";
 import { hasRecordedAnswer } from "../../sharing/shared-state.ts";
 import { answeredAt } from "../../topology/last-answer.ts";
 import { RECOVERY, waitEndsAt } from "../rules/wait-policies.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
-import { awaitStore } from "../../sharing/await-store.ts";
+import { awaitStore, requestRecord } from "../../sharing/await-store.ts";
 
 /** Whether a database is known to be at the endpoint's address. */
 export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndpoint): boolean {
@@ -30,7 +31,8 @@ export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndp
 
 /** Whether a failure of the endpoint would count as an outage, through which calls wait. */
 export function mayWaitAfterFailure(client: FailoverClient, endpoint: HealthEndpoint): boolean {
-  return client.waitQueue.limits.waitsForRecovery && wasReached(client, endpoint);
+  return client.waitQueue.limits.waitsForRecovery && wasReached(client, endpoint) &&
+    !isInLongOutage(client, endpoint);
 }
 
 /** Whether calls would wait for an endpoint that fails, if only one had ever been reached. */
@@ -55,15 +57,33 @@ export function missingRecordedAnswer(
 ): MissingFacts | undefined {
   const until = Math.min(waitEndsAt(RECOVERY, operation, Infinity), operation.connectBy);
   const isAwaited = (): boolean =>
-    client.hooks.sharedMonitoring?.isLoading() === true && operation.now + POLL_MS < until &&
-    isUnreached(client);
+    operation.now + POLL_MS < until && isUnreached(client) &&
+    requestRecord(operation.scope, operation.now);
   return isAwaited() ? awaitStore(operation, POLL_MS, isAwaited, afterwards) : undefined;
 }
 
-/** A sentence for the error of a call that no endpoint has served: that it has waited, or how to make it wait. */
+/** A sentence for the error of a call that no endpoint has served: that it has waited, or why it has not. */
 export function describeWait(client: FailoverClient, { waitedMs }: FailoverOperation): string {
   if (waitedMs > 0) return `. The call waited ${Math.round(waitedMs)} ms for a server in vain`;
+  const outages = describeLongOutages(client);
+  if (outages !== "") return `. The call did not wait, because ${outages}`;
   if (client.waitQueue.limits.expectsFailover || !isUnreached(client)) return "";
   return ". The call did not wait, because no server is known to have answered there: check the address, or set " +
     "buffer.windowMs to wait anyway";
+}
+
+function describeLongOutages(client: FailoverClient): string {
+  return [...client.endpoints.values()].flatMap((endpoint) => {
+    const outageMs = longOutageMs(client, endpoint);
+    // A refused login shows that the server runs again.
+    if (outageMs === undefined || isLoginError(lastErrorOf(endpoint))) return [];
+    return `"${endpoint.id}" went down ${describeAge(outageMs)} ago and has not answered since`;
+  }).join(", and ");
+}
+
+function describeAge(ageMs: number): string {
+  const seconds = Math.round(ageMs / 1_000);
+  if (seconds < 120) return `${seconds} s`;
+  const minutes = Math.round(seconds / 60);
+  return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }

@@ -17,9 +17,9 @@ import type {
   WaitQueue,
 } from "../state.ts";
 import { Queue } from "../../async/queue.ts";
-import { tiersFor } from "../../routing/selection-cache.ts";
 import {
   availablePrimary,
+  endpointsFor,
   hasAnswered,
   isAvailable,
   isKnownPrimary,
@@ -28,7 +28,6 @@ import {
 } from "./primary-availability.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { ROUND_MS } from "../../health/rules/probe-schedule.ts";
-import { endpointsOf } from "../../topology/find-endpoints.ts";
 
 /** An empty queue. */
 export function createWaitQueue(limits: BufferSettings): WaitQueue {
@@ -211,10 +210,8 @@ function mayGoOn(
   }
   // Reads that went to a new primary all at once would take its connections from the calls that are admitted in turn.
   const isPrimaryBusy = client.waitQueue.buffer.phase === "draining";
-  return tiersFor(client, operation).some((tier) =>
-    endpointsOf(client, tier).some((endpoint) =>
-      !(isPrimaryBusy && endpoint.member.role === "primary") && isAvailable(client, endpoint)
-    )
+  return endpointsFor(client, operation).some((endpoint) =>
+    !(isPrimaryBusy && endpoint.member.role === "primary") && isAvailable(client, endpoint)
   );
 }
 

@@ -35,6 +35,7 @@ import {
   MIN_INTERVAL_MS,
   probeDueAt,
   type ProbeFacts,
+  unansweredPauseMs,
 } from "../rules/probe-schedule.ts";
 import { forgetOutdatedLag } from "../replication-lag.ts";
 import { checksFollowCalls, lagCheckDueAt } from "../checks-after-calls.ts";
@@ -42,7 +43,8 @@ import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, Monitor } from "../state.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import { noteHealthCheck } from "../../pool/lease.ts";
-import { answeredCallAt } from "../../topology/last-answer.ts";
+import { isReached } from "../../pool/reached.ts";
+import { answeredAt, answeredCallAt } from "../../topology/last-answer.ts";
 
 /** Listens to the events that bring a check forward. */
 export function watchDoubts(client: HealthClient): void {
@@ -204,6 +206,20 @@ function firstCheckAt(client: HealthClient, endpoint: HealthEndpoint): number {
   return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS + (pool.counts.connectMs ?? 0) : -Infinity;
 }
 
+/**
+ * No check begins before this time at an endpoint that has never answered. One that is full has its own pauses, and the
+ * checks of a silent one take their time anyway.
+ */
+export function unansweredCheckAt({ usage }: HealthClient, endpoint: HealthEndpoint): number {
+  const { checkedAt } = endpoint.roleCheck;
+  if (
+    !usage || checkedAt === -Infinity || answeredAt(endpoint) > -Infinity || isReached(endpoint)
+  ) {
+    return -Infinity;
+  }
+  return checkedAt + unansweredPauseMs(checkedAt - usage.startedAt);
+}
+
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
   if (endpoint.member.draining) return Infinity;
   if (isRoleCheckDue(client, endpoint, now)) return -Infinity;
@@ -222,8 +238,13 @@ function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number
     now < client.tickedUntil || isBarred(member.role);
   // Over HTTP there is no idle connection: a check follows a call.
   const isFree = pool.keeps ? pool.hasIdle : endpoint.wantedAt > probes.endedAt;
+  const notBefore = Math.max(
+    monitor.notBefore,
+    firstCheckAt(client, endpoint),
+    client.runtime.background ? unansweredCheckAt(client, endpoint) : -Infinity,
+  );
   return Math.max(
-    Math.min(Math.max(monitor.notBefore, firstCheckAt(client, endpoint)), probes.requestedAt),
+    Math.min(notBefore, probes.requestedAt),
     probeDueAt({
       ...probes,
       duty,

@@ -13,6 +13,8 @@ export const MIN_INTERVAL_MS = 500;
 
 /** The interval while calls wait for an endpoint: AWS's (failover2). */
 export const ROUND_MS = 100;
+/** A call may wait for one `buffer.windowMs`, and calls wait through so many of an outage (as in Vitess). */
+export const MOST_WINDOWS = 2;
 /**
  * The interval for an endpoint in doubt: most are back in a moment (a restart takes a tenth of a
  * second). This is half as often as AWS's driver probes after a failover, because every process does it.
@@ -113,6 +115,14 @@ export function noProbes(): ProbeHistory {
 /** The pause after which a state of that age is checked again. */
 export function pauseByAge(ageMs: number, leastMs: number, mostMs: number): number {
   return Math.min(mostMs, Math.max(leastMs, AGE_SHARE * ageMs));
+}
+
+/**
+ * The pause between two logins of a client that the endpoint has never answered. An outage may bring a thousand new
+ * clients, as the platform starts one for each request that the others hold. A short restart still ends a wait soon.
+ */
+export function unansweredPauseMs(clientAgeMs: number): number {
+  return Math.min(SLOW_ROUND_MS, clientAgeMs / 2);
 }
 
 /** When the endpoint's next check is due; `Infinity`: none is, unless the facts change. */

@@ -109,17 +109,44 @@ describe.each([
       expect(ms).toBeLessThan(1_000);
     });
 
-    test("says that it has waited in vain", async () => {
-      const { a, once } = oneServer();
+    test("says that it has waited in vain, and after two windows since when the server is down", async () => {
+      const { a, clock, once } = oneServer();
       await once(call);
       a.die();
-      for (let i = 0; i < 3; i++) {
+      for (let i = 0; i < 2; i++) {
         const { error } = await once(call);
         expect(error).toMatchObject({ executed: "no", retryLater: true });
         expect(error?.message).toMatch(/The call waited 2\d{4} ms for a server in vain/);
         expect(error?.message).not.toContain("trial");
       }
+      await clock.advance(5_000);
+      const { error, ms } = await once(call);
+      expect(error).toMatchObject({ executed: "no", retryLater: true });
+      expect(error?.message).toMatch(/did not wait, because "a" went down \d+ s ago/);
+      expect(ms).toBeLessThan(500);
+      a.revive();
+      expect((await once(call)).error).toBeUndefined();
     });
+
+    test("waits for a store whose first answer comes after its timeout", async () => {
+      const { store, once, restart } = oneServer();
+      await once(call);
+      store.mood = { slowMs: 700 };
+      restart();
+      expect((await once(call)).error).toBeUndefined();
+    });
+
+    test.each([["hangs", 3_500], ["refuses", 1_000]] as const)(
+      "asks a store that %s only once more",
+      async (mood, mostMs) => {
+        const { store, once, restart } = oneServer();
+        store.mood = mood;
+        restart();
+        const { error, ms } = await once(call);
+        expect(error?.message).toContain("check the address");
+        expect(ms).toBeLessThan(mostMs);
+      },
+    );
 
     test("does not wait if waiting is turned off", async () => {
       const { once, restart } = oneServer();

@@ -17,6 +17,9 @@ import type { World } from "./world.ts";
 
 export const REGIONS = 10;
 const LATENCY_MS = 5;
+/** A read that takes 250 ms. */
+export const REPORT = "select * from report";
+const REPORT_MS = 250;
 /** The SQL statements that the driver sends for each method of a connection: `inspect` brings a full check. */
 const STATEMENTS = { run: 1, inspect: 1, place: 1, measure: 0, rehearse: 0 } as const;
 
@@ -30,12 +33,14 @@ export interface DeploymentPlan {
 
 export class Deployment {
   readonly primary: ScriptedConnector;
-  /** The first replica, `db2`, to which the faults happen. */
+  /** The first replica, `db2`, to which the faults happen. With no replicas, no client knows it. */
   readonly replica: ScriptedConnector;
   /** The regions whose packets to that replica are dropped. */
   cutOff: readonly number[] = [];
   /** The health checks that were sent to that replica. */
   checks = 0;
+  /** Until then that replica answers nothing, and afterwards all that it was asked. */
+  pausedUntil = 0;
   readonly #world: World;
   readonly #plan: DeploymentPlan;
   readonly #servers: Server[] = [];
@@ -58,7 +63,8 @@ export class Deployment {
   /** A client that knows nothing yet. */
   client(): Holdfast {
     const store = this.#store();
-    return connect(this.#servers.map((server) => this.#connector(server)), {
+    const servers = this.#servers.slice(0, 1 + this.#plan.replicas);
+    return connect(servers.map((server) => this.#connector(server)), {
       readPreference: "secondaryPreferred",
       ...(store && { store }),
       ...this.#plan.options,
@@ -92,6 +98,7 @@ export class Deployment {
 
   async #open(server: ScriptedConnector, options: ConnectOptions): Promise<ScriptedConnection> {
     const { current, usage } = this.#world;
+    current.logins++;
     const isReplica = server === this.replica;
     const reached = isReplica && this.cutOff.includes(current.region) ? this.#unreachable : server;
     // The driver ends each login with a query, except behind Hyperdrive.
@@ -99,6 +106,7 @@ export class Deployment {
     const isSilent = reached.condition === "silent" && !this.#plan.hyperdrive;
     // Only its caller tells a check that never gets a connection from a read.
     if (isSilent && new Error().stack?.includes("probe-connection")) this.checks++;
+    if (isReplica) await this.#pause();
     const connection = this.#plan.hyperdrive && reached.condition !== "refusing"
       ? await hyperdriveLogin(reached)
       : await reached.connect(options);
@@ -109,10 +117,21 @@ export class Deployment {
         // The second copy of a read runs in a read-only transaction.
         usage.statements += STATEMENTS[method] + (args[2]?.readOnly === true ? 2 : 0);
         if (isReplica && method === "inspect") this.checks++;
-        return current.during(send(...args));
+        return current.during(
+          send(...args).then(async (answer) => {
+            if (args[0] === REPORT) await this.#world.delay(REPORT_MS);
+            if (isReplica) await this.#pause();
+            return answer;
+          }),
+        );
       });
     }
     return connection;
+  }
+
+  #pause(): Promise<void> | undefined {
+    const leftMs = this.pausedUntil - this.#world.agenda.now;
+    return leftMs > 0 ? this.#world.delay(leftMs) : undefined;
   }
 }
 

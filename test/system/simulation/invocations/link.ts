@@ -29,5 +29,8 @@ export function link(world: World, requestsPerSecond: number): Link {
       await world.delay(oneWayMs);
     }
   }
-  return (work) => world.current.during(send(work));
+  return (work) => {
+    world.current.storeRequests++;
+    return world.current.during(send(work));
+  };
 }

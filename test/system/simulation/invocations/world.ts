@@ -38,6 +38,9 @@ export class Invocation {
   readonly connections: Set<Connection> = new Set();
   isOver = false;
   timers = 0;
+  /** Its attempts to log in, and its requests to the store. */
+  logins = 0;
+  storeRequests = 0;
   /** The number of promises given to `waitUntil` that have not settled. */
   pending = 0;
   onSettled: (() => void) | undefined;
