@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isBarred } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, HoldfastEvent, Stats } from "../../mod.ts";
 import { type Audit, entryOf } from "../text/entry.ts";
 import { type EventLogEntry, withEntry } from "../text/log.ts";
@@ -46,6 +47,8 @@ export interface DashboardState {
   /** The event log, newest first. */
   readonly entries: readonly EventLogEntry[];
   readonly failover: FailoverProgress | undefined;
+  /** The endpoints that are outdated or foreign. An event says so before the next statistics do. */
+  readonly barred: readonly string[];
 }
 
 export const INITIAL_STATE: DashboardState = {
@@ -54,6 +57,7 @@ export const INITIAL_STATE: DashboardState = {
   samples: [],
   entries: [],
   failover: undefined,
+  barred: [],
 };
 
 /** The longest time range of the charts. */
@@ -83,8 +87,23 @@ export function applyFrame(state: DashboardState, frame: EventFrame, now: number
   return {
     ...state,
     failover,
-    entries: entry ? withEntry(state.entries, entry) : state.entries,
+    barred: event?.type === "role" ? withRole(state.barred, event) : state.barred,
+    entries: entry ? withEntry(state.entries, unlessBarred(entry, state.barred)) : state.entries,
   };
+}
+
+function withRole(
+  barred: readonly string[],
+  { endpoint, to }: Extract<HoldfastEvent, { type: "role" }>,
+): readonly string[] {
+  const others = barred.filter((id) => id !== endpoint);
+  return isBarred(to) ? [...others, endpoint] : others;
+}
+
+/** That a barred server answers again is no recovery: it gets no calls. */
+function unlessBarred(entry: EventLogEntry, barred: readonly string[]): EventLogEntry {
+  const isBarredReturn = entry.topic === "recovery" && barred.includes(entry.endpoint ?? "");
+  return isBarredReturn ? { ...entry, tone: "neutral", isDetail: true } : entry;
 }
 
 /** Forgets what holds for one isolate only. */
@@ -105,7 +124,8 @@ function withStats(state: DashboardState, stats: Stats): DashboardState {
     endpoints,
   };
   const kept = samples.filter((old) => old.at > at - MAX_SPAN_MS - 2_000 && old.at < at);
-  return { ...state, stats, last: sample, samples: [...kept, sample] };
+  const barred = stats.endpoints.filter(({ role }) => isBarred(role)).map(({ id }) => id);
+  return { ...state, stats, barred, last: sample, samples: [...kept, sample] };
 }
 
 /**

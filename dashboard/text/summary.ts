@@ -4,7 +4,7 @@
  * @module
  */
 
-import { serversOf } from "../../adapters/shared/api-format/servers.ts";
+import { disputedServers, serversOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import type { FailoverProgress } from "../feed/state.ts";
 import { isInRotation, statusOf } from "./status.ts";
@@ -30,7 +30,7 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
       tone: "down",
       text: "Writes are refused",
       impact: `${
-        list(disputed)
+        list(disputedServers(stats))
       } each claim to be the primary. Stop the wrong one, or choose with: holdfast failover <id>`,
     };
   }

@@ -8,6 +8,7 @@ import type { JSX } from "preact";
 import {
   changesOf,
   type DescribedChange,
+  isBarred,
   serversOf,
 } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, StateChange, Stats } from "../../mod.ts";
@@ -42,9 +43,9 @@ function spanFor(changes: readonly StateChange[]): number {
 export function History({ stats, at }: { stats: Stats; at: number }): JSX.Element {
   const changes = changesOf(stats);
   const spanMs = spanFor(changes);
-  const entries = changes.map(({ endpoint, change, agoMs, text, because }) => ({
+  const entries = changes.map(({ endpoint, change, agoMs, text, because, getsNoCalls }) => ({
     at: at - agoMs,
-    tone: TONES[change],
+    tone: getsNoCalls ? "warning" : TONES[change],
     endpoint,
     text: `${text}: ${because}`,
     times: 1,
@@ -75,7 +76,7 @@ interface StripProps {
   readonly unreadMs: number;
 }
 
-/** Green, with a bar for each outage and isolation, and a mark for a promotion. Grey where nothing is known. */
+/** Green, with a bar for each outage and isolation, one while the server is barred, and a mark for a promotion. Grey where nothing is known. */
 function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
   const { tone, label } = statusOf(server);
   const percent = (ms: number): string => `${100 * ms / spanMs}%`;
@@ -84,6 +85,8 @@ function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
   );
   // If the oldest change ends a state, the store has dropped the beginning of that state.
   const oldest = changes.findLast(({ change }) => change !== "primary");
+  // The store does not record since when a server is barred: at least since its last change.
+  const barredMs = isBarred(server.role) ? changes[0]?.agoMs ?? spanMs : 0;
   return (
     <>
       <p class="bar">
@@ -94,6 +97,7 @@ function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
       </p>
       <div class="strip">
         {oldest && TONES[oldest.change] === "ok" && bar("unknown", spanMs, spanMs - oldest.agoMs)}
+        {barredMs > 0 && bar("warning", barredMs, barredMs)}
         {changes.map(({ change, agoMs, lastedMs }) =>
           TONES[change] !== "ok" && bar(TONES[change], agoMs, lastedMs)
         )}

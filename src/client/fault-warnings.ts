@@ -17,19 +17,21 @@ import { isBarred, type ObservedRole } from "../model/role-event.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
 import { whyOtherDatabase } from "../topology/rules/other-database.ts";
+import { explainDispute } from "../topology/rules/rejoin-status.ts";
 import { answeredAt } from "../topology/last-answer.ts";
 import type { ClientState, EndpointState, Hooks } from "./client-state.ts";
 import { hasOnlyFailed } from "../health/server-status.ts";
 
 const DOWN = "is down";
 const STOPPED = "has stopped replicating";
+const DISPUTED = "is disputed";
 
 type Fault =
   | typeof DOWN
   | typeof STOPPED
   | "refuses logins"
   | "is overloaded"
-  | "is a second primary, so writes are refused"
+  | typeof DISPUTED
   | `is ${ObservedRole}, and gets no calls`;
 
 /** Starts to watch the client's events. */
@@ -68,6 +70,7 @@ function warnIfChanged(
   if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) return;
   warned.set(endpoint, fault);
   if (isKnownToStore(client, endpoint, fault, hasAnswered)) return;
+  if (fault === DISPUTED) return warn(client, explainDispute(client.topology));
   warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
 }
 
@@ -87,7 +90,7 @@ function faultOf(
   }
   if (!isFull && (isOut || hasOnlyFailed(endpoint))) return [DOWN, failureOf(endpoint)];
   if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
-    return ["is a second primary, so writes are refused"];
+    return [DISPUTED];
   }
   if (isBarred(member.role)) {
     return [`is ${member.role}, and gets no calls`, whyOtherDatabase(topology, member)];

@@ -33,7 +33,7 @@ export interface EndpointStats {
   /** The health score, from 0 (worst) to 100. */
   readonly score: number;
   /**
-   * The deductions from the score, such as `"12 of 40 calls failed: −30"`. They add up to 100 − score, or to more if
+   * The deductions from the score, such as `"12 of 40 attempts failed: −30"`. They add up to 100 − score, or to more if
    * the score is 0.
    */
   readonly because: readonly string[];
@@ -45,6 +45,8 @@ export interface EndpointStats {
   readonly replicationStopped?: boolean;
   /** It is one of several running primaries between which nothing decides. The one that gets no reads has the role `unknown`. */
   readonly disputed?: boolean;
+  /** Its timeline, while it is `disputed`. */
+  readonly timeline?: number;
   /** Whether outlier detection has ejected the endpoint. */
   readonly ejected: boolean;
   /**

@@ -25,6 +25,7 @@ export interface ServerStatus {
   readonly loginError?: string;
   readonly replicationStopped?: boolean;
   readonly disputed?: boolean;
+  readonly timeline?: number;
   readonly health: HealthState;
   readonly ejected: boolean;
   readonly share: number;
@@ -46,19 +47,24 @@ export function statusOf(
   // A new client does not live to see the failures that take an endpoint down.
   const isDown = refused !== undefined || answeredAt < downSince ||
     (hasOnlyFailed(endpoint) && probes.wasForOperator);
+  const role = shownRole(client.topology, endpoint.member);
+  const isDisputed = client.topology.disputed?.includes(endpoint.id) === true;
+  const { generation } = endpoint.member;
   const signs: ScoreInput = {
     ...scoreInput(endpoint, now),
     ...(isDown && !refused && { suspicion: "down" }),
     refusal: refusalOf(refused),
+    barredAs: role === "outdated" || role === "foreign" ? role : undefined,
   };
   return {
-    role: shownRole(client.topology, endpoint.member),
+    role,
     circuit: signs.phase,
     score: score(signs),
     because: because(signs),
     ...(code !== undefined && { loginError: code }),
     ...(signs.hasStopped === true && { replicationStopped: true }),
-    ...(client.topology.disputed?.includes(endpoint.id) === true && { disputed: true }),
+    ...(isDisputed && { disputed: true }),
+    ...(isDisputed && generation !== undefined && { timeline: generation }),
     health: isDown ? "down" : state === "alive" && isSuspect ? "suspect" : state,
     ejected: now < endpoint.ejectedUntil,
     // Half-open trials are no share of the load.

@@ -7,6 +7,7 @@
 import { admitsByRamp, isOver, type Ramp } from "./rules/slow-start.ts";
 import { forget } from "./rules/load.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { isBarred } from "../model/role-event.ts";
 import type { Member } from "../model/topology.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
 
@@ -18,7 +19,7 @@ export function beginSlowStart(client: HealthClient, endpoint: HealthEndpoint): 
   const { rampMs } = client.settings;
   forget(endpoint.member.load);
   // No other endpoint could take its load meanwhile.
-  if (!hasPeer(client, endpoint) || rampMs === 0) return;
+  if (!hasPeer(client, endpoint) || rampMs === 0 || isBarred(endpoint.member.role)) return;
   endpoint.ramp = { startedAt: client.runtime.clock.now(), overMs: rampMs };
   client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: rampMs });
 }
@@ -30,7 +31,8 @@ export function joinSlowStart(
   ramp: Ramp,
   now: number,
 ): void {
-  if (isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
+  const { circuit, member } = endpoint;
+  if (isOver(ramp, now) || circuit.phase !== "closed" || isBarred(member.role)) return;
   const isNew = !endpoint.ramp;
   endpoint.ramp = ramp;
   if (isNew) {

@@ -6,7 +6,12 @@
 
 import type { EndpointStats, Stats } from "../../../mod.ts";
 import { replacedPrimaryAdvice } from "../../shared/api-format/replaced-primary.ts";
-import { changesOf, serversOf, sourceOf } from "../../shared/api-format/servers.ts";
+import {
+  changesOf,
+  disputedServers,
+  serversOf,
+  sourceOf,
+} from "../../shared/api-format/servers.ts";
 import {
   type Colour,
   colourise,
@@ -101,12 +106,11 @@ function headingOf(text: string): TableCell {
 }
 
 /** Why writes fail, if they do. */
-function writeProblem(
-  { primary, disputed, endpoints, replacedPrimary }: StatsResponse,
-): string | undefined {
+function writeProblem(stats: StatsResponse): string | undefined {
+  const { primary, disputed, endpoints, replacedPrimary } = stats;
   if (disputed) {
     return `writes are refused: ${
-      disputed.join(" and ")
+      disputedServers(stats).join(" and ")
     } each claim to be the primary (holdfast failover <id> chooses one)`;
   }
   const found = endpoints.find(({ id }) => id === primary);

@@ -6,6 +6,9 @@
 
 import type { EndpointStats, StateChange, Stats } from "../../../mod.ts";
 import { declaredId, hostNameOf } from "../../../src/model/endpoint.ts";
+import { isBarred } from "../../../src/model/role-event.ts";
+
+export { isBarred };
 
 /** Each endpoint, or each of its hosts. */
 export function serversOf({ endpoints }: Stats): readonly EndpointStats[] {
@@ -18,12 +21,23 @@ function serverName(endpoint: string, host: string | undefined): string {
   return host === undefined ? endpoint : `${endpoint} [${host}]`;
 }
 
+/** The servers that each claim to be the primary, with their timelines. */
+export function disputedServers(stats: Stats): readonly string[] {
+  return (stats.disputed ?? []).map((id) => {
+    const name = serverName(declaredId(id), hostNameOf(id));
+    const timeline = serversOf(stats).find((server) => server.id === name)?.timeline;
+    return timeline === undefined ? id : `${id} (timeline ${timeline})`;
+  });
+}
+
 export interface DescribedChange extends StateChange {
   readonly endpoint: string;
   /** How long the server was down or isolated; 0 for other changes. */
   readonly lastedMs: number;
   /** Follows the server's name, such as "was down for 45 s". */
   readonly text: string;
+  /** The server came back, but is outdated or foreign. */
+  readonly getsNoCalls?: boolean;
 }
 
 const PHRASES = {
@@ -42,12 +56,22 @@ export function changesOf(stats: Stats): readonly DescribedChange[] {
       ...one,
       endpoint: serverName(declaredId(one.endpoint), hostNameOf(one.endpoint)),
     }));
-  const downAgain = serversOf(stats).filter(({ id, health }) =>
-    health === "down" &&
-    recorded.find(({ endpoint, change }) => endpoint === id && change !== "primary")?.change ===
-      "back"
-  );
-  return [...downAgain.map(({ id }) => ({ ...UNRECORDED_OUTAGE, endpoint: id })), ...recorded];
+  const returned = serversOf(stats).flatMap((server) => {
+    const last = recorded.find(({ endpoint, change }) =>
+      endpoint === server.id && change !== "primary"
+    );
+    return last?.change === "back" ? { server, last } : [];
+  });
+  const downAgain = returned.filter(({ server }) => server.health === "down");
+  return [
+    ...downAgain.map(({ server }) => ({ ...UNRECORDED_OUTAGE, endpoint: server.id })),
+    ...recorded.map((one) => {
+      const role = returned.find(({ last }) => last === one)?.server.role;
+      return role && isBarred(role)
+        ? { ...one, text: `came back, but is ${role}`, getsNoCalls: true }
+        : one;
+    }),
+  ];
 }
 
 const UNRECORDED_OUTAGE = {

@@ -74,9 +74,9 @@ function writes({ work, safety, pinnedConnection }: Operation): boolean {
 }
 
 function refusalOf(operation: Operation): Error | undefined {
-  const { disputed } = operation.scope.client.topology;
-  return disputed && writes(operation)
-    ? unsent("misconfigured", explainDispute(disputed))
+  const { topology } = operation.scope.client;
+  return topology.disputed && writes(operation)
+    ? unsent("misconfigured", explainDispute(topology))
     : undefined;
 }
 

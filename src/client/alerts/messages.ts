@@ -8,7 +8,7 @@
 import { isBarred } from "../../model/role-event.ts";
 import { isAvailable } from "../../observability/rules/alert-metrics.ts";
 import { type AlertRule, isBeyond } from "../../observability/rules/alerts.ts";
-import { secondPrimaries } from "../../topology/rules/rejoin-status.ts";
+import { nameDisputed, secondPrimaries } from "../../topology/rules/rejoin-status.ts";
 import { evidenceFor, isDownReplica, readMetrics } from "./readings.ts";
 import type { ClientState } from "../client-state.ts";
 import type { EndpointStats, Stats } from "../stats-types.ts";
@@ -53,13 +53,14 @@ function subjectsOf(client: ClientState, stats: Stats, rule: AlertRule): readonl
         .map(({ id, lagMs = 0 }) => `${id} is ${Math.round(lagMs)} ms behind`);
     case "failedRatio":
       return endpoints.filter(({ window }) => window.failures > 0)
-        .map(({ id, window }) => `${window.failures} of ${window.calls} calls to ${id} failed`);
+        .map(({ id, window }) => `${window.failures} of ${window.calls} attempts on ${id} failed`);
     case "stoppedReplicas":
       return endpoints.filter((one) => one.replicationStopped).map(({ id }) => id);
     case "replicaDown":
       return [...client.endpoints.values()].filter((one) => isDownReplica(client, one))
         .map(({ id }) => id);
     case "secondPrimaries":
+      if (client.topology.disputed) return [nameDisputed(client.topology)];
       return secondPrimaries(client.topology)
         .map(({ endpoint }) => `${endpoint.id}, beside ${primary ?? "the primary"}`);
     case "historyChanges":

@@ -18,7 +18,11 @@ import {
   namesServers,
 } from "../../observability/rules/alerts.ts";
 import { countsAsPrimary, countsAsReplica, RECOVERY_MS } from "../../sharing/shared-alerts.ts";
-import { secondPrimaries, stillPrimary } from "../../topology/rules/rejoin-status.ts";
+import {
+  explainDispute,
+  secondPrimaries,
+  stillPrimary,
+} from "../../topology/rules/rejoin-status.ts";
 import type { ClientState, EndpointState } from "../client-state.ts";
 import type { Stats } from "../stats-types.ts";
 
@@ -126,6 +130,7 @@ export function detailsOf(
     return topology.historyChange ? [topology.historyChange.because] : [];
   }
   if (of === "secondPrimaries") {
+    if (topology.disputed) return [explainDispute(topology)];
     return secondPrimaries(topology).map((member) =>
       `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
     );

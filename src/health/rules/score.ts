@@ -31,6 +31,8 @@ export interface ScoreInput {
   /** Why it refuses this client's logins, while no connection is open. */
   readonly refusal?: string | undefined;
   readonly hasStopped?: boolean;
+  /** The role for which it gets no calls, however well it runs. */
+  readonly barredAs?: "outdated" | "foreign" | undefined;
 }
 
 const ALL = 100;
@@ -57,7 +59,7 @@ export function score(signs: ScoreInput): number {
   return Math.max(0, ALL - lost - lostToTrial(signs, lost));
 }
 
-/** Each loss in words and numbers, the gravest kind first: `"12 of 40 calls failed: −30"`; or `only` that of one sign. */
+/** Each loss in words and numbers, the gravest kind first: `"12 of 40 attempts failed: −30"`; or `only` that of one sign. */
 export function because(signs: ScoreInput, only?: VitalSign): string[] {
   const trial: Loss = {
     takes: () => lostToTrial(signs, lostToSigns(signs)),
@@ -77,6 +79,10 @@ interface Loss {
 }
 
 const LOSSES: readonly Loss[] = [
+  {
+    takes: ({ barredAs }) => barredAs === undefined ? 0 : ALL,
+    says: ({ barredAs }) => `is ${barredAs}, and gets no calls`,
+  },
   {
     takes: ({ refusal }) => refusal === undefined ? 0 : ALL,
     says: ({ refusal }) => `login failed (${refusal})`,
@@ -162,5 +168,5 @@ function seconds(ms: number | undefined): number {
 
 function ofCalls(bad: number, calls: number, what: string): string {
   const few = calls < ENOUGH_CALLS ? ` (fewer than ${ENOUGH_CALLS} count as ${ENOUGH_CALLS})` : "";
-  return `${bad} of ${calls} calls ${what}${few}`;
+  return `${bad} of ${calls} attempts ${what}${few}`;
 }

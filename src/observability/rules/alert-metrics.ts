@@ -26,9 +26,9 @@ export interface AlertMetrics {
    * milliseconds; absent: none has.
    */
   readonly avgResponseMs?: number;
-  /** Mean score of all endpoints, 0 to 100; absent: there is no endpoint. */
+  /** Mean score of the endpoints, 0 to 100, without an outdated or foreign one that runs; absent: there is none. */
   readonly avgScore?: number;
-  /** The worst endpoint's score, 0 to 100; absent: there is no endpoint. */
+  /** The worst of those scores, 0 to 100; absent: there is none. */
   readonly lowestScore?: number;
   /** The longest replication lag when last measured; absent: none is known. */
   readonly highestLagMs?: number;
@@ -138,6 +138,10 @@ export function alertMetricsOf(
   const answering = available.filter((e) => e.p50Ms > 0);
   const calls = sum(endpoints.map((e) => e.window.calls));
   const lags = endpoints.map((e) => e.lagMs).filter((lagMs) => lagMs !== undefined);
+  // A barred server has the score 0, and alerts of its own.
+  const scores = endpoints.filter((e) => !isBarred(e.role) || e.health === "down").map((e) =>
+    e.score
+  );
   const availablePrimaries = available.filter((e) => e.role === "primary").length;
   const hasPrimary = endpoints.some((e) => e.role === "primary" || e.role === "outdated");
   return {
@@ -148,8 +152,8 @@ export function alertMetricsOf(
     secondPrimaries,
     historyChanges,
     avgResponseMs: mean(answering.map((e) => e.latencyMs)),
-    avgScore: mean(endpoints.map((e) => e.score)),
-    ...(endpoints.length > 0 && { lowestScore: Math.min(...endpoints.map((e) => e.score)) }),
+    avgScore: mean(scores),
+    ...(scores.length > 0 && { lowestScore: Math.min(...scores) }),
     ...(lags.length > 0 && { highestLagMs: Math.max(...lags) }),
     stoppedReplicas: endpoints.filter((e) => e.replicationStopped).length,
     totalConnections: sum(endpoints.map((e) => e.pool.size)),

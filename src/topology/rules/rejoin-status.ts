@@ -172,7 +172,7 @@ export function rewindAdvice(primary: string): string {
 /** The message for an endpoint that claims to be the primary, and is not accepted. */
 export function stillPrimary(topology: Topology, member: Member): string {
   const { epoch, generations, disputed } = topology;
-  if (disputed) return explainDispute(disputed);
+  if (disputed) return explainDispute(topology);
   const { generation } = member;
   const leader = primaryOf(topology);
   const other = leader ? `"${leader.endpoint.id}"` : "the primary";
@@ -197,15 +197,23 @@ export function stillPrimary(topology: Topology, member: Member): string {
  * The message that says why writes are refused, and how to end that. It offers no `db.failover()`
  * between two hosts of one endpoint, because that call cannot name a host.
  */
-export function explainDispute(ids: readonly string[]): string {
-  const [one, other] = ids.map(declaredId);
+export function explainDispute(topology: Topology): string {
+  const [one, other] = (topology.disputed ?? []).map(declaredId);
   const orCommand = one === other
     ? ""
     : `, or, in each process or with a store, call db.failover("${other}", "${one}") to keep "${one}", db.failover("${one}", "${other}") to keep "${other}"`;
-  return `"${
-    ids.join('" and "')
-  }" each run as a primary, and nothing shows which is the right one, so writes are ` +
+  return `${
+    nameDisputed(topology)
+  } each run as a primary, and nothing shows which is the right one, so writes are ` +
     `refused. Stop the wrong server (pg_ctl stop)${orCommand}`;
+}
+
+/** Names the servers of a dispute alike: the one that gets reads meanwhile is no more likely the right one. */
+export function nameDisputed({ members, disputed = [] }: Topology): string {
+  return members.filter(({ endpoint }) => disputed.includes(endpoint.id))
+    .map(({ endpoint: { id }, generation }) =>
+      generation === undefined ? `"${id}"` : `"${id}" (timeline ${generation})`
+    ).join(" and ");
 }
 
 /** The message for a claim with a newer timeline and no other evidence. */

@@ -30,6 +30,15 @@ async function withBarredPrimary(count?: number, options?: Partial<HoldfastOptio
   return { ...f, warm, read, callsOnBarred };
 }
 
+test("the barred one has the score 0 and no slow start, and no alert for that score", async () => {
+  const { p, warm, traffic } = await withBarredPrimary();
+  await traffic(60, warm);
+  const { endpoints: [barred], alerts } = warm.stats();
+  expect(barred).toMatchObject({ score: 0, because: ["is outdated, and gets no calls: −100"] });
+  expect(p.of("ramp").filter(({ endpoint }) => endpoint === "a")).toEqual([]);
+  expect(alerts.firing).not.toContain("lowScore");
+});
+
 describe("while the true primary is off", () => {
   test.each([2, 3])("calls wait for its reboot, with %i servers", async (count) => {
     const { p, b, warm, create, callsOnBarred } = await withBarredPrimary(count);

@@ -105,11 +105,28 @@ describe("where the facts do not decide", () => {
       expect(await errorOf(p, write())).toMatchObject({
         code: REFUSED,
         executed: "no",
-        message: expect.stringMatching(/"a" and "b".*db\.failover\("b", "a"\)/),
+        message: expect.stringMatching(
+          /"a" \(timeline 1\) and "b" \(timeline 2\).*db\.failover\("b", "a"\)/,
+        ),
       });
     }
     expect(servers.map(({ node }) => writesOn(node))).toEqual([0, 0]);
     expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("a");
+  });
+
+  test("the warning, the alert and the statistics name both alike, with their timelines", async () => {
+    const { p, servers } = await play(BOTH_WRITTEN);
+    const warnings: string[] = [];
+    const endpoints = servers.map(({ node }, i) => ({ id: "ab".charAt(i), connector: node }));
+    const db = p.create(endpoints, { warnings: true }, (line) => warnings.push(line));
+    await p.write(db);
+    await p.clock.advance(15_000);
+    const BOTH = '"a" (timeline 1) and "b" (timeline 2)';
+    const { alertMessages, endpoints: rows } = db.stats();
+    expect(warnings).toContainEqual(expect.stringContaining(`${BOTH} each run as a primary`));
+    expect(warnings.join("\n")).not.toContain('endpoint "b"');
+    expect(alertMessages?.["secondPrimary"]).toContain(BOTH);
+    expect(rows.map(({ timeline, score }) => [timeline, score])).toEqual([[1, 100], [2, 100]]);
   });
 
   test.each([["a", "b"], ["b", "a"]])(

@@ -52,6 +52,20 @@ test("status, the headline, the metrics and /ready agree on disputed primaries",
   expect(reason).toMatch(/^Writes are refused/);
 });
 
+test("status and the headline name the timelines of disputed primaries", async () => {
+  const stats = { ...await fullStats({ disputed: true, timeline: 2 }), disputed: ["a", "b"] };
+  expect(statusText(stats, PIPE)).toMatch(/^writes are refused: a \(timeline 2\) and b/);
+  expect(summarise(stats, undefined).impact).toMatch(/^a \(timeline 2\) and b/);
+});
+
+test("a server that came back as an outdated primary is not listed as simply back", async () => {
+  const stats = await statsWithChanges();
+  const endpoints = stats.endpoints.map((one) =>
+    one.id === "a" ? { ...one, role: "outdated" as const } : one
+  );
+  expect(statusText({ ...stats, endpoints }, PIPE)).toContain("a came back, but is outdated");
+});
+
 test("shows addresses in a column, or below a table that they would cut off", async () => {
   const address = "ep-quiet-sun-123456.eu-central-1.aws.neon.tech:5432";
   const stats = await fullStats({ address, because: ["slow"] });

@@ -31,16 +31,16 @@ describe("score() and because()", () => {
   });
 
   test("subtract the percentage of failed calls and half the percentage of slow calls", () => {
-    expect(judged(calls(40, 12))).toEqual([70, ["12 of 40 calls failed: −30"]]);
-    expect(judged(calls(10, 0, 3))).toEqual([85, ["3 of 10 calls were slow: −15"]]);
-    expect(judged(calls(10, 10))).toEqual([0, ["10 of 10 calls failed: −100"]]);
+    expect(judged(calls(40, 12))).toEqual([70, ["12 of 40 attempts failed: −30"]]);
+    expect(judged(calls(10, 0, 3))).toEqual([85, ["3 of 10 attempts were slow: −15"]]);
+    expect(judged(calls(10, 10))).toEqual([0, ["10 of 10 attempts failed: −100"]]);
     expect(judged(calls(1_000, 1))).toEqual([100, []]);
   });
 
   test("count fewer than 5 calls as 5, and state this in the reason", () => {
     expect(judged(calls(1, 1))).toEqual([
       80,
-      ["1 of 1 calls failed (fewer than 5 count as 5): −20"],
+      ["1 of 1 attempts failed (fewer than 5 count as 5): −20"],
     ]);
   });
 
@@ -57,11 +57,11 @@ describe("score() and because()", () => {
   test("return at most 25 for a half-open circuit", () => {
     expect(judged({ phase: "halfOpen" })).toEqual([25, ["its circuit is half-open: −75"]]);
     expect(judged({ phase: "halfOpen", ...calls(10, 5) })).toEqual([25, [
-      "5 of 10 calls failed: −50",
+      "5 of 10 attempts failed: −50",
       "its circuit is half-open: −25",
     ]]);
     expect(judged({ phase: "halfOpen", ...calls(10, 9) })).toEqual([10, [
-      "9 of 10 calls failed: −90",
+      "9 of 10 attempts failed: −90",
     ]]);
   });
 
@@ -116,8 +116,8 @@ describe("score() and because()", () => {
     expect(reasons).toEqual([
       "circuit is open: −100",
       "failed recently and has not answered often enough since: −20",
-      "10 of 20 calls failed: −50",
-      "4 of 20 calls were slow: −10",
+      "10 of 20 attempts failed: −50",
+      "4 of 20 attempts were slow: −10",
       "answers take 2.0 times as long as usual: −5",
       "90 % of its connections are used: −10",
       "13 s behind its primary: −1",

@@ -43,6 +43,22 @@ const visibleTexts = ({ entries }: DashboardState): string[] =>
   );
 
 describe("the event log", () => {
+  test("does not show an outdated server's first answers as its recovery", () => {
+    const role = { type: "role", endpoint: "a", because: "its timeline is over", at: 1 } as const;
+    const up = {
+      type: "health",
+      endpoint: "a",
+      from: "down",
+      to: "alive",
+      because: "",
+      at: 2,
+    } as const;
+    const outdated = after([{ ...role, from: "primary", to: "outdated" }, up]);
+    expect(visibleTexts(outdated)).toEqual([expect.stringContaining("outdated")]);
+    const rejoined = after([{ ...role, from: "outdated", to: "replica" }, up], outdated);
+    expect(visibleTexts(rejoined)[0]).toBe("a is up again");
+  });
+
   test.each([
     [{ admitted: 2 }, "ok", "2 waiting calls can try again"],
     [{ expired: 1 }, "warning", "1 call failed while waiting"],
