@@ -128,6 +128,20 @@ describe.each([
       expect((await once(call)).error).toBeUndefined();
     });
 
+    test("waits for a database that wakes up, although an earlier wake was recorded as an outage", async () => {
+      const { a, clock, store, once } = oneServer();
+      Object.assign(a, { scalesToZero: true });
+      await once(call);
+      a.cut();
+      a.condition = "silent";
+      await once(call);
+      await once(call);
+      expect(store.cluster.changes?.map(({ change }) => change)).toEqual(["down"]);
+      await clock.advance(1_800_000);
+      clock.after(15_000, () => a.revive());
+      expect((await once(call)).error).toBeUndefined();
+    });
+
     test("waits for a store whose first answer comes after its timeout", async () => {
       const { store, once, restart } = oneServer();
       await once(call);
