@@ -6,6 +6,7 @@
 
 import type { ComponentChildren, JSX } from "preact";
 import { useRef } from "preact/hooks";
+import { roleOf } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, Stats } from "../../mod.ts";
 import type { DashboardState } from "../feed/state.ts";
 import { CIRCUITS, statusOf } from "../text/status.ts";
@@ -42,12 +43,12 @@ export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps)
   return (
     <li
       class={`endpoint ${tone}${
-        isPrimary ? " primary" : endpoint.role === "replica" ? " follows" : ""
+        isPrimary || endpoint.disputed ? " primary" : endpoint.role === "replica" ? " follows" : ""
       }`}
     >
       <div class="name">
         <h3>{endpoint.id}</h3>
-        <p>{[endpoint.role, ...labelsOf(endpoint)].join(" · ")}</p>
+        <p>{[roleOf(endpoint), ...labelsOf(endpoint)].join(" · ")}</p>
         {endpoint.address !== undefined && <p class="address">{endpoint.address}</p>}
       </div>
       <dl>
@@ -97,8 +98,8 @@ function labelsOf({ access, weight, tags }: EndpointStats): readonly string[] {
   ];
 }
 
-function lagOf({ role, lagMs }: EndpointStats): ComponentChildren {
-  if (role === "primary") return <span class="none">–</span>;
+function lagOf({ role, disputed, lagMs }: EndpointStats): ComponentChildren {
+  if (role === "primary" || disputed) return <span class="none">–</span>;
   return lagMs === undefined ? <span class="none">unknown</span> : duration(lagMs);
 }
 

@@ -17,7 +17,7 @@ const PROBERS: Readonly<Record<SharingStats["prober"], string>> = {
 };
 
 export function Sidebar(
-  { stats: { sharing, total, epoch } }: { readonly stats: Stats },
+  { stats: { sharing, total, epoch, disputed } }: { readonly stats: Stats },
 ): JSX.Element {
   return (
     <Facts
@@ -25,7 +25,7 @@ export function Sidebar(
       facts={{
         "Available": `${total.available} of ${total.endpoints}`,
         "Health score": whole(total.score),
-        "Primary's timeline": epoch || "unknown",
+        "Primary's timeline": disputed ? "disputed" : epoch || "unknown",
         ...sharing && {
           "Shared state": `${sharing.state}, version ${sharing.version}`,
           "Processes": `about ${sharing.fleet}`,

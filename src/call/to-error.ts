@@ -194,12 +194,16 @@ function errorOfKind(
     case "overloaded":
     case "misconfigured":
   }
+  const { client } = operation.scope;
+  // The refusal is about all servers of the dispute, and names them.
+  if (client.topology.disputed && outcome.kind === "misconfigured" && !last.failure) {
+    return new UnavailableError(message, facts);
+  }
   // Advice follows the first sentence, and stays at the end.
   const text = message.replace(/\.$/, "").replace(
     /(?=\. [A-Z])|$/,
     () => ` ${where}; no further attempt, because ${because}`,
   );
-  const { client } = operation.scope;
   const wait = client.hooks.describeWait(client, operation);
   const advice = fullPoolAdvice(last.failure) +
     lastingRefusalAdvice({ kind: outcome.kind, message });

@@ -68,10 +68,16 @@ function warnIfChanged(
   const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
   const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
   if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) return;
+  // The server that an operator has chosen stays barred until its next report.
+  const isChosen = before === DISPUTED && client.topology.assignment?.to === id;
+  if (isChosen && fault !== undefined && isBarred(endpoint.member.role)) return;
   warned.set(endpoint, fault);
   if (isKnownToStore(client, endpoint, fault, hasAnswered)) return;
   if (fault === DISPUTED) return warn(client, explainDispute(client.topology));
-  warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
+  const recovery = before === DISPUTED && endpoint.member.role === "primary"
+    ? "is now the primary"
+    : "is back";
+  warn(client, `endpoint "${id}" ${fault ?? recovery}${because ? `: ${because}` : ""}`);
 }
 
 function faultOf(

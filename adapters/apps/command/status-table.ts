@@ -9,6 +9,7 @@ import { replacedPrimaryAdvice } from "../../shared/api-format/replaced-primary.
 import {
   changesOf,
   disputedServers,
+  roleOf,
   serversOf,
   sourceOf,
 } from "../../shared/api-format/servers.ts";
@@ -148,7 +149,7 @@ function rowOf(endpoint: EndpointStats): readonly TableCell[] {
     : endpoint.because;
   return [
     { text: endpoint.id, colour: "bold" },
-    { text: endpoint.role },
+    { text: roleOf(endpoint) },
     { text: label, colour },
     number(rounded(endpoint.score)),
     number(rounded(endpoint.perSecond)),

@@ -21,6 +21,11 @@ function serverName(endpoint: string, host: string | undefined): string {
   return host === undefined ? endpoint : `${endpoint} [${host}]`;
 }
 
+/** Each server of a dispute is shown as a primary: that one of them gets the reads says nothing for it. */
+export function roleOf({ role, disputed }: EndpointStats): EndpointStats["role"] {
+  return disputed ? "primary" : role;
+}
+
 /** The servers that each claim to be the primary, with their timelines. */
 export function disputedServers(stats: Stats): readonly string[] {
   return (stats.disputed ?? []).map((id) => {

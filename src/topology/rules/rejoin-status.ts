@@ -187,7 +187,9 @@ export function stillPrimary(topology: Topology, member: Member): string {
   }
   const more = leader ? missingTransactions({ newer: leader, older: member, replicas: [] }) : 0;
   const saved = more > 0
-    ? `It had ${transactions(more)} that ${other} lacks: save what is needed of them. `
+    ? `It had ${
+      transactions(more)
+    } that ${other} lacks, which may be PostgreSQL's own maintenance: save what is needed of them. `
     : "";
   return `${claim}. Nothing is sent there. ${saved}Stop it, so that no other client writes to it either, and start it as a ` +
     `replica of ${other} only after a rewind, which discards its own rows: ${rewindAdvice(other)}`;

@@ -127,6 +127,13 @@ describe("where the facts do not decide", () => {
     expect(warnings.join("\n")).not.toContain('endpoint "b"');
     expect(alertMessages?.["secondPrimary"]).toContain(BOTH);
     expect(rows.map(({ timeline, score }) => [timeline, score])).toEqual([[1, 100], [2, 100]]);
+    expect((await errorOf(p, db.query(INSERT))).message).not.toContain("on endpoint");
+
+    warnings.length = 0;
+    await p.clock.runUntil(db.failover("a", "b"));
+    await p.write(db);
+    expect(warnings.filter((line) => line.includes('endpoint "b"')))
+      .toEqual([expect.stringContaining("is now the primary")]);
   });
 
   test.each([["a", "b"], ["b", "a"]])(

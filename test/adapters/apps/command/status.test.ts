@@ -53,7 +53,11 @@ test("status, the headline, the metrics and /ready agree on disputed primaries",
 });
 
 test("status and the headline name the timelines of disputed primaries", async () => {
-  const stats = { ...await fullStats({ disputed: true, timeline: 2 }), disputed: ["a", "b"] };
+  const stats = {
+    ...await fullStats({ role: "unknown", disputed: true, timeline: 2 }),
+    disputed: ["a", "b"],
+  };
+  expect(statusText(stats, PIPE)).toMatch(/^a +primary +disputed/m);
   expect(statusText(stats, PIPE)).toMatch(/^writes are refused: a \(timeline 2\) and b/);
   expect(summarise(stats, undefined).impact).toMatch(/^a \(timeline 2\) and b/);
 });
