@@ -15,8 +15,8 @@ import type { HealthClient, HealthEndpoint } from "./state.ts";
 export function longOutageMs(client: HealthClient, endpoint: HealthEndpoint): number | undefined {
   const { windowMs, expectsFailover, waitsForRecovery } = client.settings.buffer;
   if (expectsFailover || !waitsForRecovery) return undefined;
-  // It may have been asleep all the time, and wakes only for a call that waits.
-  if (isWaking(endpoint)) return undefined;
+  // A full server runs again. One that may have been asleep all the time wakes only for a call that waits.
+  if (endpoint.lastError?.kind === "overloaded" || isWaking(endpoint)) return undefined;
   const now = client.runtime.clock.now();
   const { health, healthSince, shared: { downSince = Infinity } } = endpoint;
   // Without health checks, the endpoint may have been up since the last call.

@@ -14,12 +14,8 @@ import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
-import {
-  hasAnswered,
-  hasOnlyLongOutages,
-  refusingPrimary,
-  unheardEndpoint,
-} from "./primary-availability.ts";
+import { hasOnlyLongOutages } from "./needed-endpoints.ts";
+import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
 import { pollQueue } from "./poll-queue.ts";
 import { ensureRounds } from "./probe-rounds.ts";
 import {

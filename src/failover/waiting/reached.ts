@@ -8,13 +8,14 @@
 import type { MissingFacts } from "../../call/state.ts";
 import { POLL_MS } from "../../time/poll-pause.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { isInLongOutage, longOutageMs } from "../../health/long-outage.ts";
+import { isInLongOutage } from "../../health/long-outage.ts";
 import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
 import { isReached } from "../../pool/reached.ts";
 import { hasRecordedAnswer } from "../../sharing/shared-state.ts";
 import { answeredAt } from "../../topology/last-answer.ts";
 import { RECOVERY, waitEndsAt } from "../rules/wait-policies.ts";
 import type { FailoverClient, FailoverOperation } from "../state.ts";
+import { describeLongOutages } from "./needed-endpoints.ts";
 import { awaitStore, requestRecord } from "../../sharing/await-store.ts";
 
 /** Whether a database is known to be at the endpoint's address. */
@@ -63,27 +64,12 @@ export function missingRecordedAnswer(
 }
 
 /** A sentence for the error of a call that no endpoint has served: that it has waited, or why it has not. */
-export function describeWait(client: FailoverClient, { waitedMs }: FailoverOperation): string {
+export function describeWait(client: FailoverClient, operation: FailoverOperation): string {
+  const { waitedMs } = operation;
   if (waitedMs > 0) return `. The call waited ${Math.round(waitedMs)} ms for a server in vain`;
-  const outages = describeLongOutages(client);
+  const outages = describeLongOutages(client, operation);
   if (outages !== "") return `. The call did not wait, because ${outages}`;
   if (client.waitQueue.limits.expectsFailover || !isUnreached(client)) return "";
   return ". The call did not wait, because no server is known to have answered there: check the address, or set " +
     "buffer.windowMs to wait anyway";
-}
-
-function describeLongOutages(client: FailoverClient): string {
-  return [...client.endpoints.values()].flatMap((endpoint) => {
-    const outageMs = longOutageMs(client, endpoint);
-    // A refused login shows that the server runs again.
-    if (outageMs === undefined || isLoginError(lastErrorOf(endpoint))) return [];
-    return `"${endpoint.id}" went down ${describeAge(outageMs)} ago and has not answered since`;
-  }).join(", and ");
-}
-
-function describeAge(ageMs: number): string {
-  const seconds = Math.round(ageMs / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }

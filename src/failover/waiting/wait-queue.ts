@@ -16,10 +16,10 @@ import type {
   WaitingCall,
   WaitQueue,
 } from "../state.ts";
+import { endpointsFor } from "./needed-endpoints.ts";
 import { Queue } from "../../async/queue.ts";
 import {
   availablePrimary,
-  endpointsFor,
   hasAnswered,
   isAvailable,
   isKnownPrimary,

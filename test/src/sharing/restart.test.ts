@@ -142,6 +142,18 @@ describe.each([
       expect((await once(call)).error).toBeUndefined();
     });
 
+    test("waits for a server that is full when it returns from a long outage", async () => {
+      const { a, clock, once } = oneServer();
+      await once(call);
+      a.die();
+      for (let i = 0; i < 4; i++) await once(call);
+      await clock.advance(60_000);
+      a.revive();
+      a.otherConnections = a.maxConnections;
+      clock.after(5_000, () => a.otherConnections = 0);
+      expect((await once(call)).error).toBeUndefined();
+    });
+
     test("waits for a store whose first answer comes after its timeout", async () => {
       const { store, once, restart } = oneServer();
       await once(call);
@@ -194,4 +206,17 @@ test("a read with a bookmark waits for a primary that is listed as a replica", a
   const reads = Array.from({ length: 12 }, () => open().session({ bookmark }).query("select 1"));
   const results = await clock.runUntil(Promise.all(reads));
   expect(new Set(results.map(({ servedBy }) => servedBy))).toEqual(new Set(["b"]));
+});
+
+test("a replica's long outage is not named as the reason why a write has failed", async () => {
+  const { clock, a, b, isolate } = sharedStage({ background: true });
+  const db = isolate();
+  await clock.runUntil(CALLS.write(db));
+  b.die();
+  await clock.advance(600_000);
+  const loginRefusal = refusal("28P01", "password authentication failed");
+  Object.assign(a, { condition: "refusingLogins", loginRefusal }).cut();
+  const error = await clock.runUntil(CALLS.write(db).catch(String));
+  expect(error).toContain("password authentication failed");
+  expect(error).not.toContain("went down");
 });
