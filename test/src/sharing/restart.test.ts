@@ -209,8 +209,8 @@ test("a read with a bookmark waits for a primary that is listed as a replica", a
 });
 
 test("a replica's long outage is not named as the reason why a write has failed", async () => {
-  const { clock, a, b, isolate } = sharedStage({ background: true });
-  const db = isolate();
+  const s = sharedStage({ background: true }), { clock, a, b } = s;
+  const db = s.isolate();
   await clock.runUntil(CALLS.write(db));
   b.die();
   await clock.advance(600_000);
