@@ -7,8 +7,9 @@
 import type { EndpointStats, StateChange, Stats } from "../../../mod.ts";
 import { declaredId, hostNameOf } from "../../../src/model/endpoint.ts";
 import { isBarred } from "../../../src/model/role-event.ts";
+import { elapsed } from "../../../src/time/elapsed.ts";
 
-export { isBarred };
+export { elapsed, isBarred };
 
 /** Each endpoint, or each of its hosts. */
 export function serversOf({ endpoints }: Stats): readonly EndpointStats[] {
@@ -103,14 +104,6 @@ function recordedChanges({ sharing }: Stats): readonly DescribedChange[] {
       text: `${end ? "was" : "has been"} ${change} for ${elapsed(lastedMs)}`,
     };
   });
-}
-
-const UNITS = [["days", 86_400_000], ["h", 3_600_000], ["min", 60_000]] as const;
-
-/** In the largest unit of which there are at least two: `90 s`, `3 min`, `36 h`, `12 days`. */
-export function elapsed(ms: number): string {
-  const [unit, unitMs] = UNITS.find(([, size]) => ms >= 2 * size) ?? ["s", 1_000];
-  return `${Math.round(ms / unitMs)} ${unit}`;
 }
 
 /** Whose state the statistics show, and its age. */

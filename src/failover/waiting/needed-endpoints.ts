@@ -9,6 +9,7 @@ import { isLoginError, lastErrorOf } from "../../health/unavailable-reason.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { endpointsOf } from "../../topology/find-endpoints.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverOperation } from "../state.ts";
+import { elapsed } from "../../time/elapsed.ts";
 
 /** The endpoints that may serve the call, whatever their health. */
 export function endpointsFor(
@@ -34,14 +35,7 @@ export function describeLongOutages(client: FailoverClient, operation: FailoverO
     const outageMs = longOutageMs(client, endpoint);
     // A refused login shows that the server runs again.
     if (outageMs === undefined || isLoginError(lastErrorOf(endpoint))) return [];
-    return `"${endpoint.id}" went down ${describeAge(outageMs)} ago and has not answered since`;
+    return `"${endpoint.id}" went down ${elapsed(outageMs)} ago and has not answered since`;
   });
   return outages.length === needed.length ? outages.join(", and ") : "";
-}
-
-function describeAge(ageMs: number): string {
-  const seconds = Math.round(ageMs / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }

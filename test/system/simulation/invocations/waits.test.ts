@@ -65,7 +65,7 @@ describe.each(FLEETS)("a $clients client with the store $store", (fleet) => {
     );
     const late = during.filter(({ at }) => at > LONG_MS);
     expectAtMost(late, { tookMs: 200, logins: 6, storeRequests: 5 });
-    expectAllFail(late, /"db1" went down \d+ (?:min|h) ago and has not answered since$/);
+    expectAllFail(late, /"db1" went down \d+ (?:s|min|h) ago and has not answered since$/);
     expect(errorsOf([...after, ...restart])).toEqual([]);
   });
 
