@@ -10,9 +10,11 @@ import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
 import { isMonitored, lastCalledAt } from "./probes/is-monitored.ts";
 import {
+  commitAgeMs,
   committedAt,
   hasStopped,
   isBehind,
+  isReplaying,
   lagByLastFigure,
   type LagReading,
   needsNoComparison,
@@ -57,12 +59,13 @@ export function settleLag(
   // It was promoted meanwhile.
   if (role === "primary" && asked !== undefined) return true;
   const wasCurrent = (load.lagMs ?? 0) <= PRECISION_MS;
-  recordFigure(client, endpoint, reading, lagMs);
+  const at = dateOfFigure(endpoint, reading, lagMs);
+  recordFigure(client, endpoint, { ...reading, at }, lagMs);
   // The next figure shows whether it has stopped.
   if (wasCurrent && (lagMs ?? 0) > PRECISION_MS && isMonitored(client, endpoint)) {
     probes.requestedAt = Math.min(probes.requestedAt, now + STOPPED_AFTER_MS);
   }
-  endpoint.lagAt = reading.at;
+  endpoint.lagAt = at;
   endpoint.isOwnLag = true;
   client.hooks.sharedMonitoring?.onLagMeasured(endpoint);
   rescore(endpoint, now);
@@ -80,6 +83,17 @@ export function forgetOutdatedLag(
   endpoint.member.load.lagMs = undefined;
   rescore(endpoint, now);
   emitWarnings(client, endpoint);
+}
+
+/**
+ * When the figure was certainly right. A commit or a primary's position that is a little older than the reading counts as
+ * current, but the stream may have stalled since.
+ */
+function dateOfFigure({ replication }: HealthEndpoint, { at }: LagReading, lagMs = 0): number {
+  const unconfirmedMs = at - lagMs - (replication?.currentAt ?? -Infinity);
+  return unconfirmedMs > 0 && unconfirmedMs < Math.max(PRECISION_MS, COMPARISON_MS)
+    ? at - unconfirmedMs
+    : at;
 }
 
 function recordFigure(
@@ -126,10 +140,10 @@ function judge(
   if (known.lacks && !isBehind(reading, known.lacks)) {
     known.currentAt = known.lacks.at;
     known.lacks = undefined;
-    if (at - known.currentAt < COMPARISON_MS) return lagMs;
+    if (at - known.currentAt < COMPARISON_MS) return atMostSince(reading, known.currentAt);
   }
   if (needsNoComparison(reading, recentMs(client)) || isBarred(endpoint.member.role)) {
-    known.currentAt = at - (lagMs ?? Infinity);
+    known.currentAt = at - Math.max(lagMs ?? Infinity, commitAgeMs(reading) || 0);
     return lagMs;
   }
   return compareWithSources(client, endpoint, reading, asked);
@@ -173,13 +187,31 @@ function compareWithSources(
   }
   known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
   if (primary && at - primary.at < recentMs(client)) {
-    return positionOf(primary) === positionOf(reading) ? 0 : lagMs;
+    return positionOf(primary) === positionOf(reading) ? 0 : atMostSince(reading, primary.at);
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
+  if (isReplaying(reading) || (receiving && possiblePrimaries(client, endpoint).length === 0)) {
+    return asked !== "both" && needsSecondReading(known, reading) ? "open" : lagMs;
+  }
   if (stoppedAt - known.currentAt < LAST_CHECK_MS) return 0;
   return primaryScalesToZero(client, endpoint)
     ? lagByLastFigure(endpoint.member.load.replay?.last, reading)
     : lagMs;
+}
+
+/** The replica's own figure, lowered by the knowledge that it has all changes up to `currentAt`. */
+function atMostSince({ at, lagMs }: LagReading, currentAt: number): number | undefined {
+  return lagMs === undefined ? undefined : Math.min(lagMs, Math.max(0, at - currentAt));
+}
+
+/**
+ * Without a recent commit, the figure of a replica that is replaying goes back to the check before. A second reading shows
+ * whether it needs only a moment for that WAL.
+ */
+function needsSecondReading(known: ReplicationProgress, { at, lagMs = 0 }: LagReading): boolean {
+  if (lagMs <= TRANSIT_MS) return false;
+  if (at - (known.doubtedAt ?? -Infinity) >= PRECISION_MS) known.doubtedAt = at;
+  return at - (known.doubtedAt ?? at) < TRANSIT_MS;
 }
 
 /** The last reports of the other servers of the replica's database. */

@@ -34,6 +34,8 @@ export interface ReplicationProgress {
   currentAt: number;
   /** The first report whose position it has not reached. */
   lacks?: LastRoleReport | undefined;
+  /** The time of the last reading that only a second one could confirm. */
+  doubtedAt?: number;
 }
 
 /** How far a server's data reaches. */
@@ -41,12 +43,24 @@ export function positionOf({ report }: LastRoleReport): number {
   return report.position ?? report.replayedPosition ?? NaN;
 }
 
-/** Whether the replica's own figure is enough: it tells no position, has a new commit, or lags in its replay. */
-export function needsNoComparison({ report, lagMs = 0 }: LagReading, recentMs: number): boolean {
-  const { reportedAt = NaN, replicatedAt = NaN, receivedPosition = 0, replayedPosition } = report;
-  if (replayedPosition === undefined) return true;
-  return report.receiving === true && (Math.abs(reportedAt - replicatedAt) < recentMs ||
-    (lagMs > 0 && replayedPosition < receivedPosition));
+/** The age of the last commit that the replica has replayed; `NaN`: unknown. */
+export function commitAgeMs(
+  { report: { reportedAt = NaN, replicatedAt = NaN } }: LagReading,
+): number {
+  return reportedAt - replicatedAt;
+}
+
+/** Whether the replica's own figure is enough: it tells no position, or has a new commit. */
+export function needsNoComparison(reading: LagReading, recentMs: number): boolean {
+  const { replayedPosition, receiving } = reading.report;
+  return replayedPosition === undefined ||
+    (receiving === true && Math.abs(commitAgeMs(reading)) < recentMs);
+}
+
+/** Whether the replica has received WAL that it has yet to replay. */
+export function isReplaying({ report, lagMs = 0 }: LagReading): boolean {
+  const { receiving, receivedPosition = 0, replayedPosition = Infinity } = report;
+  return receiving === true && lagMs > 0 && replayedPosition < receivedPosition;
 }
 
 /** Whether the replica lacks WAL that the source had. A lag of 0 says that it has replayed what it received. */

@@ -4,8 +4,9 @@
  *
  * The two usual methods are unreliable. `now() - pg_last_xact_replay_timestamp()` grows whenever nothing commits, as on
  * an idle primary or during a bulk load. Comparing received with replayed WAL gives 0 for ever once streaming stops.
- * Instead, each measurement records the primary's WAL position with a timestamp. These samples show when the primary
- * was at the position that the replica has now replayed, and the lag is the time since then.
+ * Instead, each measurement records the primary's WAL position with a timestamp. The lag is the age of the newest sample
+ * or commit that the replica has replayed. That is an upper limit: WAL is not written at an even pace, so nothing says
+ * when the primary was at a position between two samples.
  *
  * @module
  */
@@ -99,7 +100,7 @@ export class Lag {
       }
     }
     const since = Math.max(
-      this.#reachedAt(replayed) ?? -Infinity,
+      this.#reached?.at ?? -Infinity,
       typeof committed === "number" ? committed : -Infinity,
     );
     // Clamp at 0, because the primary's clock may be ahead of the replica's.
@@ -124,16 +125,5 @@ export class Lag {
     this.#ahead.push(sample);
     if (this.#ahead.length > MAX_SAMPLES) this.#ahead = this.#ahead.filter((_, i) => i % 2 === 0);
     return false;
-  }
-
-  /**
-   * When the primary's WAL ended at the replayed position, interpolated between two samples like PostgreSQL's
-   * `replay_lag`.
-   */
-  #reachedAt(replayed: unknown): number | undefined {
-    const [last, next] = [this.#reached, this.#ahead[0]];
-    if (last === undefined || next === undefined || typeof replayed !== "number") return last?.at;
-    const share = Math.max(0, (replayed - last.end) / (next.end - last.end));
-    return last.at + share * (next.at - last.at);
   }
 }

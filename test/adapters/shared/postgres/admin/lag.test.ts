@@ -50,23 +50,30 @@ describe("Lag", () => {
     expect(read(lag, { now: HOUR + 900, heard: null, committed: HOUR + 800 })).toBe(100);
   });
 
-  test("read() measures the lag of WAL that contains no commits", () => {
+  test("read() counts from the last replayed sample if the WAL contains no commits", () => {
     const lag = new Lag();
     read(lag, { now: 0, end: 0, replayed: 0, committed: 0 });
     // A megabyte a second, replayed half a second later.
-    const lags = [10_000, 20_000, 30_000].map((now) =>
+    const lags = [10_000, 20_000, 20_600].map((now) =>
       read(lag, { now, end: now * 1_000, replayed: (now - 500) * 1_000, committed: 0 })
     );
-    expect(lags).toEqual([500, 500, 500]);
+    expect(lags).toEqual([10_000, 10_000, 600]);
   });
 
-  test("read() interpolates the lag of a replica that is far behind from earlier samples", () => {
+  test("read() overstates the lag of a replica that is far behind by less than it has lasted", () => {
     const lag = new Lag();
     read(lag, { now: 0, end: 0, replayed: 0 });
     for (let now = 1_000; now <= HOUR; now += 1_000) {
       const told = read(lag, { now, end: now, replayed: now / 2 });
-      expect(told).toBeCloseTo(now / 2, 6);
+      expect(told).toBeGreaterThanOrEqual(now / 2);
+      expect(told).toBeLessThanOrEqual(now);
     }
+  });
+
+  test("read() does not shorten the lag by the share of the WAL that is replayed", () => {
+    const lag = new Lag();
+    read(lag, { now: 0, end: 0, replayed: 0 });
+    expect(read(lag, { now: 25_000, end: 1e7, replayed: 1e7 - 100, committed: 500 })).toBe(24_500);
   });
 
   test("read() counts from the primary's last message when the next message is overdue", () => {
