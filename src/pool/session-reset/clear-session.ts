@@ -1,6 +1,6 @@
 /**
  * Clears a session: removes what unknown code may have left on a connection, such as settings,
- * temporary tables and locks. A pooler's server session gets back the role and the settings that it was found with.
+ * temporary tables and locks. A pooler's server session gets back its baseline (`baseline.ts`).
  *
  * @module
  */
@@ -11,6 +11,7 @@ import type { Connection } from "../../ports/connector.ts";
 import { type Bound, succeeds } from "../../async/wait.ts";
 import { RAW, sendText } from "../send.ts";
 import { UNLOCK_ALL } from "../../model/session-settings.ts";
+import { baselineOfProcess } from "./baseline.ts";
 import { checkSettings, settingsOfProcess } from "./found-settings.ts";
 import type { Reading, SessionReadings } from "./session-readings.ts";
 import { CLEAR, resetTo } from "./text.ts";
@@ -74,12 +75,17 @@ async function restoreSession(
   const expected = reading?.isComplete || pool.sharesLocks ? undefined : reading?.found?.settings;
   const isOwn = keepsSession && reading?.found !== undefined;
   if (isOwn && mayHaveSet && connection.clearsByDiscard) await sendText(connection, "discard all");
+  const baseline = baselineOfProcess(known, readings.usual?.settings);
+  // A failed reset would end the session, and with it the advisory locks of other clients.
+  const settings = pool.sharesLocks
+    ? `coalesce(${baseline}, ${settingsOfProcess(known)})`
+    : baseline;
   const commands = [
     "begin",
     // The driver has followed the caller's SET, and cannot see the commands of `resetTo`.
     ...isOwn ? [CLEAR] : [],
     ...expected === undefined ? [] : [checkSettings(expected, [...known.keys()])],
-    resetTo(settingsOfProcess(known), ""),
+    resetTo({ settings }, ""),
     notTransactional(pool),
     "commit",
     "select pg_catalog.pg_backend_pid()",

@@ -17,7 +17,7 @@ from (select name, 0 as place from pg_catalog.pg_settings
 where source = 'session' and setting is distinct from reset_val and name !~ '^transaction_'
 union all values ('session_authorization', 1), ('role', 2)) as own`;
 
-/** An expression for what a reset restores: the settings that are `known` of the process that it reaches, or else the present ones. */
+/** An expression for the settings that are `known` of the process that it reaches, or else for the present ones. */
 export function settingsOfProcess(known: ReadonlyMap<number, string>): string {
   const cases = Array.from(known, ([processId, found]) => `when ${processId} then '${found}' `);
   if (cases.length === 0) return `(${READ_SETTINGS})`;

@@ -3,7 +3,7 @@
  *
  * In transaction mode the reset may reach another session. So a reading names its backend process, and counts until a reset
  * has reached that process. A caller who gets the session before then takes over that reading, because its own may show
- * what the earlier caller has left.
+ * what the earlier caller has left. Callers in other processes notice that by the session's hash (`baseline.ts`).
  *
  * @module
  */
@@ -12,7 +12,8 @@ import type { Failure } from "../../model/failure.ts";
 import type { Answer, RawRow } from "../../model/result.ts";
 import type { Connection, Step } from "../../ports/connector.ts";
 import { endRequest, RAW, type RunRequest, send, sendText } from "../send.ts";
-import { isUnsupported, READ_SETTINGS } from "./found-settings.ts";
+import { BASELINE, hashOf, PRESENT, STORED_HASH, storedHashOr } from "./baseline.ts";
+import { isUnsupported } from "./found-settings.ts";
 import { afterBegin, own, runAll } from "./steps.ts";
 
 /** The most readings that wait for a reset to reach their session (our choice). Each reset carries them all. */
@@ -23,12 +24,18 @@ export const FIRST_READINGS = 10;
 /** With so many first statements that were followed by a reset, every caller gets a reading (our choice). */
 const MAX_OPENINGS = 16;
 
-const READ = `select pg_catalog.pg_backend_pid(), (${READ_SETTINGS}), ` +
-  "pg_catalog.has_language_privilege('plpgsql', 'usage')";
+/** Returns the process, the settings, their hash, the hash of the baseline, and whether the role may use PL/pgSQL. */
+function readingText(storesHash: boolean): string {
+  const baseline = storesHash
+    ? `pg_catalog.set_config('${BASELINE}', ${storedHashOr("present")}, false)`
+    : STORED_HASH;
+  return `select pg_catalog.pg_backend_pid(), present, ${hashOf("present")}, ${baseline}, ` +
+    `pg_catalog.has_language_privilege('plpgsql', 'usage') from ${PRESENT}`;
+}
 
 /** One caller's use of a connection, from its first statement to its reset. */
 export interface Reading {
-  /** `settings` is a result of `READ_SETTINGS`. `undefined`: the session was not read. */
+  /** `settings` is a result of `READ_SETTINGS`. `undefined`: the session was not read, or its baseline is unknown. */
   found: { readonly processId: number; readonly settings: string } | undefined;
   /** Whether the caller has used only that session, because all its statements were in the transaction of the reading. */
   isComplete: boolean;
@@ -36,10 +43,18 @@ export interface Reading {
   opening?: string | undefined;
 }
 
+/** A result of `READ_SETTINGS`, and of `hashOf` for it. */
+interface HashedSettings {
+  readonly settings: string;
+  readonly hash: string;
+}
+
 /** The readings of one pool. */
 export class SessionReadings {
   /** Whether the server can run the reading and the reset. */
   isSupported = true;
+  /** The last settings that were a session's baseline. The sessions of a pooler usually have the same. */
+  usual: HashedSettings | undefined;
   #count = 0;
   /** The `opening` of the callers that needed a reset later. */
   readonly #openings = new Set<string>();
@@ -63,24 +78,27 @@ export class SessionReadings {
     const isTransaction = request.kind === "transaction";
     const { text } = request.steps[1] ?? request.steps[0] as Step; // never empty
     if (!needsReset) reading.opening = text;
-    const isWanted = needsReset || this.#count < FIRST_READINGS || this.#openings.has(text) ||
+    const expectsReset = needsReset || this.#openings.has(text);
+    const isWanted = expectsReset || this.#count < FIRST_READINGS ||
       this.#openings.size === MAX_OPENINGS;
+    // RDS Proxy pins a connection for a `set_config`, as it does for a reset. PgBouncer pins none.
+    const storesHash = expectsReset || connection.holdsSession === true;
     if (isWanted && isTransaction && this.isSupported) {
-      return await this.#sendWithBegin(connection, request, reading);
+      return await this.#sendWithBegin(connection, request, reading, storesHash);
     }
-    if (isWanted) await this.read(connection, reading);
+    if (isWanted) await this.read(connection, reading, storesHash);
     return await send(connection, request);
   }
 
   /** Reads in a round trip of its own, outside a transaction. Rejects with a `Failure`. */
-  async read(connection: Connection, reading: Reading): Promise<void> {
+  async read(connection: Connection, reading: Reading, storesHash = false): Promise<void> {
     if (!this.isSupported) return;
     const earlier = this.#begin(reading);
     // The check of a replica's position has to be in the transaction of the caller's statement.
     const check = connection.positionCheck;
     connection.positionCheck = undefined;
     try {
-      this.#note(reading, earlier, await sendText(connection, READ, RAW));
+      this.#note(reading, earlier, await sendText(connection, readingText(storesHash), RAW));
     } catch (failure) {
       if (!isUnsupported(failure as Failure)) throw failure;
       this.isSupported = false;
@@ -114,10 +132,11 @@ export class SessionReadings {
     connection: Connection,
     request: RunRequest,
     reading: Reading,
+    storesHash: boolean,
   ): Promise<Answer> {
     const earlier = this.#begin(reading), check = connection.positionCheck;
     const [begin, ...rest] = request.steps as [Step, ...Step[]];
-    const added = afterBegin(own(READ), rest);
+    const added = afterBegin(own(readingText(storesHash)), rest);
     const { answers, failure } = await runAll(connection, [begin, ...added, ...rest]);
     if (answers.length > added.length) {
       this.#note(reading, earlier, answers[1] as Answer);
@@ -144,11 +163,19 @@ export class SessionReadings {
   }
 
   #note(reading: Reading, earlier: readonly Reading[], { rows }: Answer<unknown>): void {
-    const [pid, present, hasPlpgsql] = rows[0] as RawRow;
+    const [pid, present, hash, baseline, hasPlpgsql] = rows[0] as RawRow;
     const processId = Number(pid);
     this.isSupported = hasPlpgsql === "t";
-    const settings = this.#byProcess(earlier).get(processId) ?? String(present);
-    reading.found = { processId, settings };
+    const settings = this.#byProcess(earlier).get(processId) ??
+      this.#baseline({ settings: String(present), hash: String(hash) }, String(baseline));
+    reading.found = settings === undefined ? undefined : { processId, settings };
+  }
+
+  /** The settings that have the session's `storedHash`. A session without one is taken as it is. */
+  #baseline(present: HashedSettings, storedHash: string): string | undefined {
+    if (storedHash === "" || storedHash === present.hash) this.usual = present;
+    else if (storedHash !== this.usual?.hash) return undefined;
+    return this.usual.settings;
   }
 
   #byProcess(readings: readonly Reading[]): Map<number, string> {

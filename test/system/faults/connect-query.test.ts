@@ -23,6 +23,10 @@ create function leave() returns int language plpgsql as $$ begin
   reset all; reset role; set work_mem = 77; set app.tenant = ann;
   return 1;
 end $$;
+create function enter() returns int language plpgsql as $$ begin
+  set search_path = ann; set role none;
+  return 1;
+end $$;
 create table notes (n int);
 grant all on notes to public`;
 const CONNECT_QUERY = "set search_path = shop, public; set statement_timeout = 54321; set role web";
@@ -195,15 +199,87 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     }
   });
 
-  test("what another client has set since the last transaction stays", async () => {
+  test("what another client has set before the first reading stays", async () => {
     const { db, other } = await start();
-    await inKysely(db, "select tax()");
-    await released(db);
     await other.query(`set search_path = "it's $$ \\ %s ü", public`);
     const { rows } = await other.query(STATE);
     await inKysely(db, "select leave()");
     await released(db);
     expect((await other.query(STATE)).rows).toEqual(rows);
+  });
+
+  describe.each([postgres, postgresJs])("with %o in several processes", (connector) => {
+    function another(url: string): Holdfast {
+      const db = createHoldfast({
+        endpoints: [{ id: "main", role: "primary", connector: connector(url) }],
+        pool: { min: 0, max: 1 },
+      });
+      onTestFinished(() => db.close());
+      return db;
+    }
+
+    const orders = ["enter", "leave"].flatMap((change) =>
+      [false, true].flatMap((isWarm) =>
+        ["first", "second"].map((earlier) => ({ change, isWarm, earlier }))
+      )
+    );
+    test.each(orders)(
+      "none keeps what $change() has left for another's reset (warm: $isWarm, $earlier resets first)",
+      async ({ change, isWarm, earlier }) => {
+        const { db, url, other, found } = await start({ connector });
+        const two = another(url);
+        if (isWarm) await two.reserve((one) => one.query("select tax()"));
+        const first = await db.reserve(), second = await two.reserve();
+        await first.query(`select ${change}()`);
+        await second.query("select public.tax()");
+        for (const one of earlier === "first" ? [first, second] : [second, first]) {
+          await one.release();
+        }
+        expect((await other.query(STATE)).rows).toEqual(found);
+        await two.reserve((one) => one.query("select tax()"));
+        expect((await other.query(STATE)).rows).toEqual(found);
+      },
+    );
+
+    test.each([false, true])(
+      "a reset removes what a client has left without one (warm: %s)",
+      async (isWarm) => {
+        const { db, url, other, found } = await start({ connector });
+        await db.reserve((one) => one.query("select tax()"));
+        const { rows: session } = await other.query(PID);
+        await other.query("select enter()");
+        await (isWarm ? db : another(url)).reserve((one) => one.query("select public.tax()"));
+        expect((await other.query(STATE)).rows).toEqual(found);
+        // Only a client that has never seen the baseline needs a new session for that.
+        if (isWarm) expect((await other.query(PID)).rows).toEqual(session);
+      },
+    );
+
+    test("clients with other names and time zones keep theirs, and the session", async () => {
+      const { db, url, other } = await start({ connector });
+      const { rows: session } = await other.query(PID);
+      const two = another(
+        `${url}${url.includes("?") ? "&" : "?"}application_name=two&TimeZone=Asia/Tokyo`,
+      );
+      const own = "select current_setting('application_name') a, current_setting('TimeZone') z";
+      const before = [(await db.query(own)).rows, (await two.query(own)).rows];
+      expect(before[1]).toEqual([{ a: "two", z: "Asia/Tokyo" }]);
+      for (const client of [db, two, db, two]) {
+        await client.reserve((one) => one.query("select enter()"));
+      }
+      expect([(await db.query(own)).rows, (await two.query(own)).rows]).toEqual(before);
+      expect((await other.query(PID)).rows).toEqual(session);
+    });
+
+    test("a busy pooler's session has its settings in the end", async () => {
+      const { url, other, found } = await start();
+      await Promise.all(["enter", "tax", "enter", "tax"].map(async (name) => {
+        const db = another(url);
+        for (let round = 0; round < 10; round++) await inKysely(db, `select public.${name}()`);
+        await released(db);
+      }));
+      expect((await other.query(STATE)).rows).toEqual(found);
+    });
   });
 
   test("a transaction does not keep what it finds of another one that awaits its reset", async () => {

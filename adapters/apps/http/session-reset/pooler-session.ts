@@ -12,6 +12,7 @@ import { changed, type Failure } from "../../../../src/model/failure.ts";
 import type { RawRow } from "../../../../src/model/result.ts";
 import { RAW, sendText } from "../../../../src/pool/send.ts";
 import type { Connection, Step, StepsOutcome } from "../../../../src/ports/connector.ts";
+import { STORED_HASH } from "../../../../src/pool/session-reset/baseline.ts";
 import {
   checkBeforeScript,
   checkSettings,
@@ -124,9 +125,12 @@ export class PoolerSession {
   }
 
   async #readAfter(commands: string): Promise<void> {
-    const { rows } = await sendText<RawRow>(this.connection, `${commands}; ${READ_SETTINGS}`, RAW);
-    this.#found = String(rows[0]?.[0]);
-    this.reset = own(resetTo(`'${this.#found}'`));
+    const text = `${commands}; select (${READ_SETTINGS}), ${STORED_HASH}`;
+    const [found, stored] = (await sendText<RawRow>(this.connection, text, RAW)).rows[0] ?? [];
+    this.#found = String(found);
+    // The session may await another client's reset, which needs its hash. Any client can have set that to any text.
+    const hash = /^[0-9a-f]{64}$/.test(String(stored)) ? String(stored) : "";
+    this.reset = own(resetTo({ settings: `'${this.#found}'`, hash: `'${hash}'` }));
   }
 }
 

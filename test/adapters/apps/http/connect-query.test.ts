@@ -4,6 +4,7 @@ import pg from "pg";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
+import { createHoldfast } from "../../../../mod.ts";
 import { OTHER_SETTINGS_FOUND } from "../../../../src/pool/session-reset/found-settings.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../../support/cluster/pooler.ts";
@@ -62,6 +63,26 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
     await cluster.primary.query(`${SCHEMA}; create role web role "${cluster.user}"`);
   });
   afterAll(() => cluster?.stop());
+
+  test("leaves a session's baseline to the reset of another client", async () => {
+    await using pooler = await startPooler(cluster, {
+      mode: "transaction",
+      size: 1,
+      connectQuery: SETTINGS,
+    });
+    const endpoints = () => [{ id: "main", connector: postgres(pooler.url()) }];
+    await using api = await startHttpApi(cluster, {}, { endpoints: endpoints() });
+    await using db = createHoldfast({ endpoints: endpoints() });
+    const { rows: found } = await db.query(STATE);
+    await db.reserve((reserved) => reserved.query("select scratch()"));
+    const other = await new pg.Client(pooler.url()).connect();
+    onTestFinished(() => other.end());
+    other.on("error", () => {});
+    await other.query("set search_path = ann, public");
+    expect((await api.request("POST /query", one("select 1"))).status).toBe(200);
+    await db.reserve((reserved) => reserved.query("select scratch()"));
+    expect((await db.query(STATE)).rows).toEqual(found);
+  });
 
   test("copies no setting between the sessions of a busy pooler", async () => {
     const ownValue = "(pg_backend_pid() + 100)::text";
