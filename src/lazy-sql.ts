@@ -16,10 +16,12 @@ import { reportRefused } from "./sessions/deferred-call.ts";
 import { inSession } from "./sessions/session-context.ts";
 import type { SessionOwner } from "./sessions/state.ts";
 import { isPureRead } from "./statement/classify.ts";
+import { mayReturnRows } from "./statement/returns-rows.ts";
 import { planFor } from "./statement/statement-cache.ts";
 import { sql, type SqlTag } from "./statement/sql-tag.ts";
 import { type LazyFragment, render, type SqlFragment, template } from "./statement/tag/fragment.ts";
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
+import { NothingToWrite } from "./statement/tag/rows.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The rows of a statement of `lazySql`. `T` is the type of the list, as in postgres.js. */
@@ -66,7 +68,7 @@ export function lazySql(db: Holdfast | Session | Transaction | ReservedConnectio
   return Object.assign(tag, sql as Pick<SqlTag, keyof SqlTag>, reportingHelpers(ownerOf(db)));
 }
 
-/** These helpers refuse a value before its statement exists. That has to fail the tag's transaction too. */
+/** These helpers refuse a value before its statement exists. That has to fail the tag's transaction too, unless no write is lost. */
 function reportingHelpers(owner: SessionOwner): object | undefined {
   if (!owner.onRefused) return undefined;
   const reporting =
@@ -75,7 +77,7 @@ function reportingHelpers(owner: SessionOwner): object | undefined {
       try {
         return helper(...args);
       } catch (error) {
-        reportRefused(owner, error);
+        if (!(error instanceof NothingToWrite)) reportRefused(owner, error);
         throw error;
       }
     };
@@ -191,14 +193,35 @@ class Statement<T> extends OwnedFragment implements Promise<T>, LazyFragment {
       );
       if (refusal !== undefined) return Promise.reject(refusal);
     }
+    if (caller !== handle && !isClient(handle) && this.#staysWithMaker(ownerOf(caller))) {
+      return first?.rows ?? this.#rowsFor(handle, handle);
+    }
     const addsTenant = !hasTenantOf(maker.settings, ownerOf(caller).settings);
     return this.#rowsFor(caller, addsTenant ? caller : handle);
   }
 
+  /**
+   * Whether another tenant awaits a statement without rows, which has none to protect, and runs once where it was made.
+   * Not if it has yet to run, and that session lacks the caller's role or another of its settings.
+   */
+  #staysWithMaker(caller: SessionOwner): boolean {
+    const maker = this.#maker, first = this.#first;
+    if (first ? mayShare(first.owner, caller) : this.#mayStartFor(caller)) return false;
+    if (!first && tenantNames(caller).some((name) => !tenantNames(maker).includes(name))) {
+      return false;
+    }
+    return !mayReturnRows(this.#text, maker.client.dialect);
+  }
+
+  /** Whether its first run may be for that caller. */
+  #mayStartFor(caller: SessionOwner): boolean {
+    return hasTenantOf(caller.settings, this.#maker.settings) || mayShare(this.#maker, caller);
+  }
+
   /** @param place where it runs if it has not run yet, and the caller is no other tenant */
   #rowsFor(caller: Handle, place: Handle): Promise<T> {
-    const owner = ownerOf(caller), maker = this.#maker;
-    if (!this.#first && (hasTenantOf(owner.settings, maker.settings) || mayShare(maker, owner))) {
+    const owner = ownerOf(caller);
+    if (!this.#first && this.#mayStartFor(owner)) {
       this.#first = { owner: ownerOf(place), rows: this.#run(place) };
     }
     const first = this.#first;
@@ -221,8 +244,11 @@ class Statement<T> extends OwnedFragment implements Promise<T>, LazyFragment {
 
   get #mayRunAgain(): boolean {
     const { plans, dialect } = this.#maker.client;
-    const { text } = render(this, dialect, this.#first?.owner ?? this.#maker);
-    return !this.#isBound && isPureRead(planFor(plans, text, dialect).classification);
+    return !this.#isBound && isPureRead(planFor(plans, this.#text, dialect).classification);
+  }
+
+  get #text(): string {
+    return render(this, this.#maker.client.dialect, this.#first?.owner ?? this.#maker).text;
   }
 
   async #runAgain(caller: Handle): Promise<T> {

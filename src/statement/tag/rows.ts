@@ -19,11 +19,14 @@ import {
 } from "./fragment.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "./name-length.ts";
 
+/** The error for an empty list or patch. Its caller can skip the statement, and loses no write. */
+export class NothingToWrite extends UsageError {}
+
 /** `sql.insert` */
 export function insert(given: object, ...allowed: readonly unknown[]): SqlFragment {
   const rows: readonly object[] = Array.isArray(given) ? given : [given];
   if (rows.length === 0) {
-    throw new UsageError("sql.insert was given no rows: skip the statement for an empty list");
+    throw new NothingToWrite("sql.insert was given no rows: skip the statement for an empty list");
   }
   const keys = keysOf("sql.insert", rows, allowed);
   const tuples = tuplesOf(rows, keys);
@@ -72,7 +75,9 @@ function keysOf(caller: string, rows: readonly object[], allowed: readonly unkno
   }
   if (found.size === 0) {
     const which = allowed.length > 0 ? "any of the listed columns" : "any column";
-    throw new UsageError(`${caller} has no value for ${which}: give one, or skip the statement`);
+    throw new NothingToWrite(
+      `${caller} has no value for ${which}: give one, or skip the statement`,
+    );
   }
   if ([...found].some((name) => name === "" || name.includes("\0"))) {
     throw new UsageError(

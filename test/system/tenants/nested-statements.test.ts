@@ -216,7 +216,7 @@ describe.skipIf(missing)("the session of a statement", () => {
     }
   });
 
-  test.each(["select tenant()", "select from doc for update", "delete from entry"])(
+  test.each(["select tenant()", "select from doc for update", "delete from entry returning note"])(
     "one tenant's lazy %j is refused for another, before and after it has run",
     async (text) => {
       await using db = place.open("direct");
@@ -230,6 +230,42 @@ describe.skipIf(missing)("the session of a statement", () => {
       }
     },
   );
+
+  test.each([0, 1])(
+    "a lazy write without rows runs once, where it was made (first awaited by session %i)",
+    async (first) => {
+      await using db = place.open("direct");
+      const sessions = [as("t1"), as("t2"), { settings: { "app.request_id": "r3" } }];
+      const [add] = await db.withSession(
+        () => [lazySql(db)`insert into entry values ('once')`],
+        sessions[0],
+      );
+      for (const session of [sessions[first], ...sessions]) {
+        expect((await db.withSession(() => add, session)).count).toBe(1);
+      }
+      expect((await db.query("delete from entry returning tenant")).rows).toEqual([{
+        tenant: "t1",
+      }]);
+    },
+  );
+
+  test("a lazy write without rows never begins for a tenant with the rights of the login", async () => {
+    await using db = place.open("direct");
+    const make = () => [lazySql(db)`insert into entry values ('once')`];
+    const request = (id: string) => ({ settings: { "app.request_id": id } });
+    const [ofRequest] = await db.withSession(make, request("r1"));
+    await expect(db.withSession(() => ofRequest, as("t1"))).rejects.toMatchObject(REFUSED);
+    const [ofSession] = await db.withSession(make, {});
+    await db.withSession(() => ofSession, as("t1"));
+    expect((await db.query("delete from entry returning tenant")).rows).toEqual([{ tenant: "t1" }]);
+  });
+
+  test("a lazy write that was made in no session is not reported as done to a second tenant", async () => {
+    await using db = place.open("direct");
+    const clear = lazySql(db)`delete from entry`;
+    await db.withSession(() => clear, as("t1"));
+    await expect(db.withSession(() => clear, as("t2"))).rejects.toMatchObject(REFUSED);
+  });
 
   test("a session's lazy statement that a tenant's transaction has run is refused for another", async () => {
     await using db = place.open("direct");

@@ -35,9 +35,9 @@ const REFUSED = Object.entries<(on: Handle) => Promise<unknown>>({
   "circular JSON": (on) => on.query("select $1::jsonb", [circular]),
   "a key that is too long": (on) =>
     on.sql`insert into entry ${sql.insert({ ["k".repeat(64)]: 1 })}`,
-  "an update without values": async (on) => {
+  "an update of undefined": async (on) => {
     const tag = lazySql(on);
-    await tag`update entry set ${tag.update({ note: undefined })}`;
+    await tag`update entry set ${tag.update(undefined as never)}`;
   },
   "a stream's undefined": (on) => on.stream("select $1::int", [undefined]).next(),
 });
@@ -101,6 +101,25 @@ describe.skipIf(missing)("a refused statement", () => {
       expect(await take()).toEqual(["a"]);
     },
   );
+
+  test("is not made of an empty patch or list, so its transaction commits", async () => {
+    await using db = place.open("direct");
+    await db.transaction(async (tx) => {
+      const tag = lazySql(tx);
+      await tx.query(ADD, ["a"]);
+      for (
+        const empty of [
+          () => tag.update({}),
+          () => tag.update({ note: undefined }),
+          () => tag.insert([]),
+        ]
+      ) {
+        expect(empty).toThrow(expect.objectContaining({ name: "UsageError", code: "USAGE" }));
+      }
+      await tx.query(ADD, ["b"]);
+    });
+    expect(await take()).toEqual(["a", "b"]);
+  });
 
   test("of the client, beside a transaction, leaves that alone", async () => {
     await using db = place.open("direct");
