@@ -14,6 +14,7 @@ import {
   refusalOf,
 } from "../health/unavailable-reason.ts";
 import { isBarred, type ObservedRole } from "../model/role-event.ts";
+import { isReadByTag } from "../model/topology.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
 import { whyOtherDatabase } from "../topology/rules/other-database.ts";
@@ -32,7 +33,7 @@ type Fault =
   | "refuses logins"
   | "is overloaded"
   | typeof DISPUTED
-  | `is ${ObservedRole}, and gets no calls`;
+  | `is ${ObservedRole}, and gets ${string}`;
 
 /** Starts to watch the client's events. */
 export function watchFaults(client: ClientState): Partial<Hooks> {
@@ -99,7 +100,8 @@ function faultOf(
     return [DISPUTED];
   }
   if (isBarred(member.role)) {
-    return [`is ${member.role}, and gets no calls`, whyOtherDatabase(topology, member)];
+    const calls = isReadByTag(member) ? "only the reads that name it by a tag" : "no calls";
+    return [`is ${member.role}, and gets ${calls}`, whyOtherDatabase(topology, member)];
   }
   // Without its primary a replica has nothing to replicate.
   const hasSource = (): boolean =>

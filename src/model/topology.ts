@@ -239,6 +239,13 @@ export function shownRole({ disputed }: Topology, { role, endpoint }: Member): O
  * Whether no write can succeed at the endpoint. The role alone does not show that: a reader's
  * address has the role `replica` even if it reaches the primary.
  */
-export function isOnlyReplica({ role, trend }: Member): boolean {
-  return role === "replica" && trend?.reachesPrimary !== true;
+export function isOnlyReplica(member: Member): boolean {
+  return (member.role === "replica" || isReadByTag(member)) &&
+    member.trend?.reachesPrimary !== true;
+}
+
+/** Whether it is a replica that is `foreign` only for its database, and has a tag by which a read can name it. */
+export function isReadByTag({ isOtherDatabase, said: lastReport, endpoint }: Member): boolean {
+  return isOtherDatabase === true && lastReport?.report.role !== "primary" &&
+    Object.keys(endpoint.tags).length > 0;
 }

@@ -6,7 +6,12 @@
  */
 
 import { UsageError } from "../errors.ts";
-import { describeServer, RANK, type ServerDescription } from "../health/server-description.ts";
+import {
+  describeServer,
+  RANK,
+  rankWhenNamed,
+  type ServerDescription,
+} from "../health/server-description.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { Tier } from "./rules/route.ts";
@@ -24,10 +29,12 @@ type Ranking = (
 
 /** Ejection and suspicion count only for reads: a write has no other server. */
 export function rankFor(
-  { rank }: ServerDescription,
-  { id }: HealthEndpoint,
+  server: ServerDescription,
+  { id, member }: HealthEndpoint,
   { tried, work }: RoutingOperation,
 ): number {
+  // Only a read that names it has such a member in its tiers.
+  const rank = member.isOtherDatabase && work === "read" ? rankWhenNamed(server) : server.rank;
   if (rank > RANK.tried) return rank;
   if (tried.includes(id)) return RANK.tried;
   return work === "read" ? rank : RANK.usable;

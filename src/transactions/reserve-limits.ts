@@ -5,7 +5,9 @@
  */
 
 import { UsageError } from "../errors.ts";
+import type { ReadPreference } from "../model/read-preference.ts";
 import { isBarred } from "../model/role-event.ts";
+import { route } from "../routing/rules/route.ts";
 import {
   abortedWith,
   cannotHold,
@@ -28,13 +30,23 @@ export function refuseWithoutSessions({ endpoints }: SessionClient): void {
   if (endpoints.size > 0) throw new UsageError(cannotHold(name));
 }
 
+/** Whether the read preference names this replica of another database by a tag. */
+function isNamed(
+  { topology, settings }: SessionClient,
+  { member }: HealthEndpoint,
+  preference: ReadPreference = settings.readPreference,
+): boolean {
+  const need = { work: "read", preference: { ...preference, maxLagMs: undefined } } as const;
+  return route(topology.members, need).flat().some((m) => m.endpoint === member.endpoint);
+}
+
 /**
  * Calls `end` when a limit is reached, until the returned function is called. `mayWait`: a running statement may end first,
  * because the answer of a write may still count. Its attempt decides (`call/replaced-primary.ts`).
  */
 export function watchLimits(
   scope: SessionScope,
-  { signal, maxDurationMs, onPrimary }: ReserveTerms,
+  { signal, maxDurationMs, onPrimary, preference }: ReserveTerms,
   endpoint: HealthEndpoint,
   end: (loss: Loss, mayWait?: boolean) => void,
 ): () => void {
@@ -52,8 +64,11 @@ export function watchLimits(
   // In Workers an event of another request must not close this one's connection: the next statement checks the role.
   const stopListening = runtime.persistentIO
     ? bus.on("role", ({ endpoint: id, to }) => {
-      const isOver = isBarred(to) || onPrimary && to === "replica";
-      if (id === endpoint.id && isOver) end(noLongerPrimary(endpoint), onPrimary);
+      if (id !== endpoint.id) return;
+      const isOver = onPrimary
+        ? isBarred(to) || to === "replica"
+        : isBarred(to) && !isNamed(scope.client, endpoint, preference);
+      if (isOver) end(noLongerPrimary(endpoint), onPrimary);
     })
     : undefined;
   return () => {

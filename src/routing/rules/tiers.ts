@@ -19,8 +19,8 @@ export function byTags(
   const tiers: (readonly Member[])[] = [];
   let rest = members;
   for (const tags of sets) {
-    tiers.push(rest.filter((m) => matches(m, tags)));
-    rest = rest.filter((m) => !matches(m, tags));
+    tiers.push(rest.filter((m) => hasTags(m, tags)));
+    rest = rest.filter((m) => !hasTags(m, tags));
   }
   return tiers;
 }
@@ -68,7 +68,8 @@ function isStandby(member: Member): boolean {
   return member.endpoint.weight === 0;
 }
 
-function matches(member: Member, tags: Tags): boolean {
+/** Whether the member has every tag of the set. */
+export function hasTags(member: Member, tags: Tags): boolean {
   for (const key in tags) if (member.endpoint.tags[key] !== tags[key]) return false;
   return true;
 }

@@ -26,7 +26,7 @@ const anyStalls = fc.array(
   fc.record({ from: fc.nat(RUN_MS), forMs: fc.constantFrom(300, 1_500, 4_000, 13_000, RUN_MS) }),
   { maxLength: 3 },
 );
-const anyClient = fc.record({
+const anyClient: fc.Arbitrary<Client> = fc.record({
   maxLagMs: fc.constantFrom(1_000, 2_000, 8_000),
   intervalMs: fc.constantFrom(2_000, 10_000),
   readEveryMs: fc.constantFrom(130, 1_100, 9_700),
@@ -34,9 +34,12 @@ const anyClient = fc.record({
 });
 
 type Generated<A> = A extends fc.Arbitrary<infer T> ? T : never;
+interface Client extends Record<"maxLagMs" | "intervalMs" | "readEveryMs", number> {
+  readonly isLongLived: boolean;
+}
 interface Stream {
   readonly delayMs: number;
-  readonly stalls: Generated<typeof anyStalls>;
+  readonly stalls: readonly { from: number; forMs: number }[];
 }
 
 function walOf(writes: Generated<typeof anyWrites>) {
@@ -62,7 +65,7 @@ function reach({ delayMs, stalls }: Stream, now: number): number {
 
 /** Reads for a minute. Returns who served each read, and the age of the oldest commit that it lacked. */
 async function play(
-  { maxLagMs, intervalMs, readEveryMs, isLongLived }: Generated<typeof anyClient>,
+  { maxLagMs, intervalMs, readEveryMs, isLongLived }: Client,
   writes: Generated<typeof anyWrites>,
   { network, replay }: Record<"network" | "replay", Stream>,
   hasPrimary = true,

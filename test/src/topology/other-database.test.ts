@@ -1,5 +1,6 @@
 /** A URL that names another database of the right cluster, on real servers and for an ordinary role. */
 
+import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
@@ -96,6 +97,77 @@ describe.skipIf(missing)(
       const endpoints = wrong().map((url, i) => ({ id: `db${i + 1}`, connector: postgresJs(url) }));
       await using db = createHoldfast({ endpoints });
       expect(await rolesWithForeign(db)).toEqual(["primary", "foreign"]);
+    });
+
+    describe("with a tag", () => {
+      const by = (...tags: Record<string, string>[]) =>
+        ({ readPreference: { mode: "secondaryPreferred", tags } }) as const;
+      const REPORTS = by({ use: "reports" });
+      const NAME = "select current_database() as name";
+      const open = (options = {}) =>
+        createHoldfast({
+          endpoints: [
+            {
+              id: "main",
+              role: "primary",
+              tags: { region: "eu" },
+              connector: postgres(a.url("shop")),
+            },
+            {
+              id: "reports",
+              role: "replica",
+              tags: { region: "eu", use: "reports" },
+              connector: postgres(b.url("staging")),
+            },
+          ],
+          ...REPLICAS,
+          ...options,
+        });
+
+      test("serves every kind of read that names it", async () => {
+        using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+        await using db = open();
+        await rolesWithForeign(db);
+        const staging = [{ name: "staging" }];
+        for (
+          const more of [{}, { mode: "secondary" }, { mode: "nearest" }, {
+            maxLagMs: 60_000,
+          }] as const
+        ) {
+          const session = db.session({ readPreference: { ...REPORTS.readPreference, ...more } });
+          expect(await run(session), JSON.stringify(more)).toBe("reports staging");
+          expect((await session.transaction((tx) => tx.query(NAME), { readOnly: true })).rows)
+            .toEqual(staging);
+          expect(await Readable.from(session.stream(NAME)).toArray()).toEqual(staging);
+        }
+        expect(warn.mock.calls.join()).toContain("only the reads that name it by a tag");
+      });
+
+      test("gets no read without that tag, none by a tag of the right database, and no write", async () => {
+        await using db = open();
+        await rolesWithForeign(db);
+        for (const options of [{}, by({}), by({ region: "eu" }), by({ use: "other" }, {})]) {
+          expect(await run(db.session(options))).toBe("main shop");
+        }
+        expect(await run(db.session(REPORTS), WRITE)).toBe("main shop");
+      });
+
+      test("serves the new clients of a store", async () => {
+        const store = memoryStore();
+        await until(async () => {
+          await using db = open({ store });
+          return await run(db) === "main shop";
+        }, { what: "a stored bar" });
+        await using db = open({ store });
+        expect(await run(db.session(REPORTS))).toBe("reports staging");
+      });
+
+      test("keeps a reserved connection that named it before it was found to be foreign", async () => {
+        await using db = open();
+        await using reserved = await db.reserve({ readOnly: true, ...REPORTS });
+        await rolesWithForeign(db);
+        expect(await run(reserved)).toBe("reports staging");
+      });
     });
 
     test("serves reads if it is declared readOnly", async () => {
