@@ -11,7 +11,7 @@ import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codec
 import type { OutputSettings } from "./date-styles.ts";
 import { domainEncoder } from "./domains.ts";
 import { isDate } from "./is-date.ts";
-import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import { noteColumn, noteDate, noteDay, type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import {
   BYTEA,
   DATE,
@@ -143,18 +143,21 @@ export class TypeMap {
     return isConverted ? writeIn(this.zone, value) : value;
   }
 
-  /** Notes a column's type for the warning in `timestamp-zone.ts`. */
+  /** Notes a column's type for the warnings in `timestamp-zone.ts`. */
   noteColumn(type: number): void {
-    if (this.zone === undefined && this.isBuiltIn(TIMESTAMP)) noteColumn(type);
+    const element = ELEMENT_TYPES.get(type) ?? type;
+    if (this.zone === undefined && this.isBuiltIn(element)) noteColumn(type);
   }
 
-  /** Notes a parameter for the same warning. The dates of an array are stored in UTC, and others in `sessionZone`. */
+  /** Notes a parameter for the same warnings. The dates of an array are stored in UTC, and others in `sessionZone`. */
   noteParameter(value: unknown, type: number, sessionZone?: string): void {
     const isList = Array.isArray(value) && ELEMENT_TYPES.get(type) === TIMESTAMP;
     const date: unknown = isList ? value.find(isDate) : value;
-    if (!isDate(date) || this.zone !== undefined || !this.isBuiltIn(TIMESTAMP)) return;
-    noteDate(date, isList ? "UTC" : sessionZone ?? this.settings.timeZone);
-    if (type !== TIMESTAMPTZ) noteColumn(type);
+    if (!isDate(date) || this.zone !== undefined) return;
+    const zone = isList ? "UTC" : sessionZone ?? this.settings.timeZone;
+    if (this.isBuiltIn(TIMESTAMP)) noteDate(date, zone);
+    if (!isList && this.isBuiltIn(DATE)) noteDay(date, zone);
+    if (type !== TIMESTAMPTZ) this.noteColumn(type);
   }
 
   /** Encodes a parameter for `type` (0 if unknown). Must be called in parameter order. Throws if a codec throws. */
@@ -220,7 +223,7 @@ export class TypeMap {
         throw new TypeError("A boolean, a bigint or a Date does not fit the type of its column");
       }
       if (typeof value === "boolean") return String(value);
-      if (type === TIMESTAMP) this.noteParameter(value, type);
+      if (type === TIMESTAMP || type === DATE) this.noteParameter(value, type);
       const encoded = this.encodeIn(format, value, hint === BYTEA ? type || hint : hint || type);
       const text = encoded === null ? null : valueText(encoded);
       return hint === TIMESTAMPTZ && type !== hint ? [text] : text;
