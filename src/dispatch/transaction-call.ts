@@ -39,11 +39,13 @@ export function readTransaction(
   // SQLSTATE 0A000: "cannot use serializable mode in a hot standby".
   const needsPrimary = isolation === "serializable" && isPostgres;
   const { preference, bookmark } = reads.where(needsPrimary ? "primary" : given.readPreference);
+  const { transactionMs } = client.settings.execution.timeout;
   return {
     readOnly,
     isolation,
     deferrable,
-    timeoutMs: given.timeoutMs ?? client.settings.execution.timeout.transactionMs,
+    // A session's timeout is chosen for single statements, so it only lengthens a transaction's.
+    timeoutMs: given.timeoutMs ?? Math.max(transactionMs, defaults.timeoutMs ?? 0),
     signal: given.signal ?? defaults.signal,
     preference,
     bookmark,

@@ -102,7 +102,7 @@ export interface TransactionOptions {
   readonly deferrable?: boolean;
   /**
    * The timeout from the call to the end of the commit, in milliseconds.
-   * @default {`execution.timeout.transactionMs`}
+   * @default {`execution.timeout.transactionMs`}, or the session's `timeoutMs` if that is longer
    */
   readonly timeoutMs?: number;
   /** Cancels the transaction when it fires. */
@@ -169,7 +169,11 @@ export interface SessionTerms extends SessionDefaults {
 /** The value of a session's setting. Only `search_path` takes a list: the names of schemas, which are quoted. */
 export type SettingValue = string | number | bigint | boolean | readonly string[];
 
-/** The options of a session. `timeoutMs`, `signal`, `readPreference` and `exactlyOnce` are defaults for its calls. */
+/**
+ * The options of a session. `timeoutMs`, `signal`, `readPreference` and `exactlyOnce` are defaults for its calls.
+ * `timeoutMs` applies to a transaction or a batch only if it is longer than `execution.timeout.transactionMs`: a shorter
+ * one does not end them.
+ */
 export interface SessionOptions extends SessionDefaults {
   /**
    * The database role of each call, as by `SET LOCAL ROLE`. The login role must be a member of it.

@@ -16,12 +16,9 @@ import {
 import { Failure, type ServerReport } from "../../../src/model/failure.ts";
 import { FAILURE } from "../../../src/outcomes/error-details.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
-import { isTransactionOrReserved, MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
+import { isTransactionOrReserved } from "../../shared/query-builders/session.ts";
 
-/** Neither driver has a timeout. That of a session is the application's own. */
-export function timeoutOf(session: Session): number {
-  return session["~defaults"].timeoutMs ?? MAX_TIMEOUT_MS;
-}
+export { timeoutOf } from "../../shared/query-builders/session.ts";
 
 /** Throws the server's error for several statements in the extended protocol. holdfast would send them as a script. */
 export function refuseScript({ classification }: Plan): void {

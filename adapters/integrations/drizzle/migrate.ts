@@ -15,6 +15,9 @@ import type { HoldfastSession } from "./session.ts";
 /**
  * Runs all pending migrations in a single transaction. On MySQL they are not atomic, because DDL commits implicitly.
  *
+ * As with Drizzle's own drivers, the transaction has no timeout, whatever the `timeoutMs` of the session. To limit it,
+ * give the session a `signal`.
+ *
  * @example
  * ```ts
  * await migrate(orm, { migrationsFolder: "drizzle" });

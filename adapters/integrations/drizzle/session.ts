@@ -17,6 +17,7 @@ import {
   type TransactionOptions,
   UsageError,
 } from "../../../mod.ts";
+import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
 import { runAsBatch, type SendStatement } from "./batch.ts";
 import type { DrizzleInternals } from "./config.ts";
 import { exportOf, isV1 } from "./release.ts";
@@ -144,15 +145,18 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
     readonly #internals: DrizzleInternals;
     /** The send function for newly prepared queries. `#runV0` replaces it temporarily to intercept a batched query. */
     #send: SendStatement;
+    readonly #transactionOptions: TransactionOptions | undefined;
 
     constructor(
       getExecutor: () => Session | Transaction,
       internals: DrizzleInternals,
       options: QueryOptions = binding.options,
+      transactionOptions?: TransactionOptions,
     ) {
       super(undefined, internals.dialect, internals.schema, internals.options);
       this.#getExecutor = getExecutor;
       this.#internals = internals;
+      this.#transactionOptions = transactionOptions;
       this.#send = async (text, params) => await getExecutor().query<RawRow>(text, params, options);
     }
 
@@ -194,7 +198,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
         const drizzleTx = new HoldfastTransaction(tx, this.#internals, 0);
         if (snapshot !== undefined) await drizzleTx.setTransaction({ snapshot });
         return await work(drizzleTx);
-      }, toTransactionOptions(config, snapshot !== undefined));
+      }, { ...toTransactionOptions(config, snapshot !== undefined), ...this.#transactionOptions });
     }
 
     async batch(items: readonly unknown[]): Promise<unknown[]> {
@@ -231,9 +235,16 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
     }
 
     async migrate(database: object, migrations: unknown, config: unknown): Promise<void> {
-      // Read the migrations table on the primary. A lagging replica could miss a migration, which would then run twice.
-      const options: QueryOptions = { ...binding.options, readPreference: "primary" };
-      const session = new DrizzleSession(this.#getExecutor, this.#internals, options);
+      const executor = this.#getExecutor();
+      const options: QueryOptions = {
+        ...binding.options,
+        // A lagging replica could miss a migration in the migrations table, which would then run twice.
+        readPreference: "primary",
+        ..."transaction" in executor && { timeoutMs: timeoutOf(executor) },
+      };
+      const session = new DrizzleSession(this.#getExecutor, this.#internals, options, {
+        timeoutMs: MAX_TIMEOUT_MS,
+      });
       if (isV1(core)) {
         const onPrimary: unknown = Object.create(database, { session: { value: session } });
         await (exportOf(core, "migrate") as Migrate)(migrations, onPrimary, config);

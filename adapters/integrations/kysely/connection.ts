@@ -25,7 +25,7 @@ import {
   rawOptions,
   rowsOf,
 } from "../../shared/query-builders/pg-rows.ts";
-import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
+import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
 import { type ConvertibleResult, mysqlResult, pgResult } from "./results.ts";
 
 /**
@@ -44,6 +44,8 @@ const UNPARSED: QueryOptions = { raw: true };
 const PG_VALUES = /* @__PURE__ */ rawOptions("all");
 
 export class HoldfastConnection implements DatabaseConnection {
+  /** Whether Kysely's `Migrator` holds its lock on this connection. Statements then have no default timeout. */
+  isMigrating = false;
   readonly #session: () => Session;
   readonly #types: PgTypes | undefined;
   /** The reserved connection, once a statement has needed one. All later statements use it until `release()`. */
@@ -70,6 +72,7 @@ export class HoldfastConnection implements DatabaseConnection {
       const params = isMysql ? parameters.map((value) => value ?? null) : parametersOf(parameters);
       let how = isMysql ? PARSED : this.#types === undefined ? PG_VALUES : UNPARSED;
       if (this.#running !== undefined) how = { signal: this.#running.signal, ...how };
+      if (this.isMigrating) how = { ...how, timeoutMs: timeoutOf(session) };
       let result: ConvertibleResult<never> | undefined;
       if (this.#reserved === undefined && !this.#needsSession(session, sql)) {
         try {
@@ -163,7 +166,8 @@ export class HoldfastConnection implements DatabaseConnection {
 
   async commit(): Promise<void> {
     const reserved = await this.#reserved;
-    const result = await reserved?.query("commit");
+    const limit = this.isMigrating ? { timeoutMs: timeoutOf(this.#session()) } : undefined;
+    const result = await reserved?.query("commit", undefined, limit);
     // If a statement in the transaction failed, PostgreSQL responds to COMMIT with the tag ROLLBACK and no error.
     if (result?.command !== "ROLLBACK") return;
     throw new UsageError(

@@ -21,6 +21,7 @@ import {
 import type { Holdfast, Session } from "../../../mod.ts";
 import type { PgTypes } from "../../shared/postgres/types/pg-values.ts";
 import { HoldfastDriver } from "./driver.ts";
+import { markingMigrations } from "./migrations.ts";
 import { assertClientOrSession } from "../../shared/query-builders/session.ts";
 
 /** The options of a {@link HoldfastDialect}. */
@@ -39,6 +40,8 @@ export interface HoldfastDialectOptions {
  * The client's current session (see `db.withSession`) is looked up for each statement. The Kysely instance can
  * therefore be created once at module level, and its reads see the writes that other libraries made in the same
  * session.
+ *
+ * The migrations of Kysely's `Migrator` have no default timeout. A session's `timeoutMs` applies to each statement.
  *
  * `kysely.destroy()` leaves the holdfast client open. Close the client with `db.close()`.
  *
@@ -66,7 +69,7 @@ export class HoldfastDialect implements Dialect {
   }
 
   createAdapter(): DialectAdapter {
-    return this.#isMysql ? new MysqlAdapter() : new PostgresAdapter();
+    return markingMigrations(this.#isMysql ? new MysqlAdapter() : new PostgresAdapter());
   }
 
   createIntrospector(db: Kysely<unknown>): DatabaseIntrospector {

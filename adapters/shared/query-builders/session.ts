@@ -9,6 +9,11 @@ import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
 /** The longest delay that `setTimeout` accepts, almost 25 days. */
 export const MAX_TIMEOUT_MS = 2_147_483_647;
 
+/** The timeout of a call for which other drivers have none. That of a session is the application's own. */
+export function timeoutOf(session: Session): number {
+  return session["~defaults"].timeoutMs ?? MAX_TIMEOUT_MS;
+}
+
 /** Other drivers pass a duration to `setTimeout`, which also takes a text or a fraction. */
 export function toMs(value: unknown): number {
   return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
