@@ -30,6 +30,8 @@ import {
   noticeOf,
   unreadable,
 } from "../../shared/postgres/protocol/failure.ts";
+import { meaningOf } from "../../shared/postgres/config/connection-string.ts";
+import { SUPAVISOR, warnOfDroppedSettings } from "../../shared/postgres/connecting/supavisor.ts";
 import { syncWaitWarning } from "../../shared/postgres/protocol/error-fields.ts";
 import { hyperdriveFailure } from "../../shared/postgres/protocol/hyperdrive-errors.ts";
 import { textProblem } from "../../shared/postgres/protocol/unsendable.ts";
@@ -148,6 +150,11 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     // `pg_backend_pid()` equals the process id from the login only on a direct connection: a pooler sends its own id.
     if (Number(processId) === result?.state?.pid) {
       this.#process = { processId: Number(processId), server };
+    } else if (this.#reported.get("application_name") === SUPAVISOR) {
+      // postgres.js also sends the URL's parameters of other libraries, which are no settings.
+      const settings = Object.entries(this.#instance.options.connection)
+        .filter(([name]) => name === "options" || meaningOf(name) === "setting");
+      warnOfDroppedSettings(Object.fromEntries(settings), this.#reported);
     }
     if (this.usable) this.#session = await this.#instance.reserve();
     if (!this.usable) throw alreadyEndedFailure(this.endedBy);

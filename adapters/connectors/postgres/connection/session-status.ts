@@ -7,6 +7,7 @@
 import type { Role } from "../../../../src/model/endpoint.ts";
 import type { Connection } from "../../../../src/ports/connector.ts";
 import { TRACKED } from "../../../shared/postgres/admin/local-settings.ts";
+import { SUPAVISOR } from "../../../shared/postgres/connecting/supavisor.ts";
 import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
 import type { OutputSettings } from "../../../shared/postgres/types/date-styles.ts";
 
@@ -27,6 +28,8 @@ export class SessionStatus implements OutputSettings {
   /** Whether the connection leads through a pooler, so that the next statement may run in another session. */
   isPooled: boolean;
   isPgBouncer = false;
+  /** Whether the login has reported Supavisor's `application_name`. */
+  namesSupavisor = false;
   sentToProxy: Connection["sentToProxy"];
   /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */
   reportedRole: Role | undefined;
@@ -105,7 +108,10 @@ export class SessionStatus implements OutputSettings {
   set(name = "", value = ""): void {
     if (!this.key && this.#welcome.length < MAX_WELCOME_LENGTH) {
       this.#welcome += `${name.slice(0, MAX_WELCOME_LENGTH)} `;
-      if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
+      if (name === "application_name") {
+        this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
+        this.namesSupavisor = value === SUPAVISOR;
+      }
     }
     if (name === "session_authorization" && value === "") this.isSingleUser = true;
     if (name === "in_hot_standby") this.reportedRole = value === "on" ? "replica" : "primary";

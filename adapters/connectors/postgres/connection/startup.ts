@@ -17,6 +17,7 @@ import { isRefusal } from "../../../shared/postgres/admin/internal-query.ts";
 import type { Refusals } from "../../../shared/postgres/admin/refusals.ts";
 import type { BackendProcess } from "../../../shared/postgres/admin/server-processes.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
+import { warnOfDroppedSettings } from "../../../shared/postgres/connecting/supavisor.ts";
 import type { Account } from "../../../shared/postgres/protocol/authentication.ts";
 import { malformed } from "../../../shared/postgres/protocol/backend.ts";
 import {
@@ -81,6 +82,9 @@ export async function startUp(
     ) ??
     [];
   status.isPooled ||= Number(processId) !== status.key?.pid || status.pipelining === "split";
+  if (status.isPooled && status.namesSupavisor) {
+    warnOfDroppedSettings(target.startup, status.parameters);
+  }
   if (!isOpen) {
     if (status.isPooled && target.prepare && !status.isSequential && !target.hyperdrive) {
       pooler.keepsStatements ??= await keepsPreparedStatements(pipeline, parts);

@@ -140,7 +140,10 @@ export interface PostgresOptions {
    * @default {the connector's host and port; none for a Unix socket or Hyperdrive}
    */
   readonly followAt?: string;
-  /** The server's `statement_timeout` in milliseconds; 0 disables it. @default the role's or database's setting */
+  /**
+   * The server's `statement_timeout` in milliseconds; 0 disables it. Poolers refuse or drop it (docs/pgbouncer.md).
+   * @default the role's or database's setting
+   */
   readonly statementTimeoutMs?: number;
   /** The session's `application_name`. @default {"holdfast"} */
   readonly applicationName?: string;
