@@ -29,6 +29,20 @@ describe.each([
     expect(call).not.toThrow("hunter");
   });
 
+  const jdbc = `jdbc:postgresql://${host}/shop?user=app&password=hunter2&sslmode=require`;
+
+  test("is not seen in Neon's JDBC URL", async () => {
+    await expect(connect(`${jdbc}&channelBinding=require`).close()).resolves.toBeUndefined();
+  });
+
+  test.each([
+    ["sslmdoe", 'not shown; did you mean "sslmode"?'],
+    ["chanelBinding", 'not shown; did you mean "channel_binding"?'],
+    ["sslfactory", '"sslfactory"'],
+  ])("is described by a known name after a password: %s", (name, description) => {
+    expect(() => connect(`${jdbc}&${name}=a`)).toThrow(`a misspelt name (${description})`);
+  });
+
   test.each([
     `postgres://app@${host}/shop?password=a&sslhunter=b`,
     `postgres://app@${host}/shop?pasword=a&sslhunter`,

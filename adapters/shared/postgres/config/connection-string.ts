@@ -102,8 +102,27 @@ function readUrl(whole: string, refuse: Refuse): Conninfo | undefined {
   if (text.includes("%00")) return refuse("a NUL character", "a URL without %00");
   // Turn `&amp;` back into `&`. Otherwise `&amp;search_path=…` would yield the unknown parameter `amp;search_path`,
   // which is ignored.
-  return readUri(text, [...new URLSearchParams(query.replace(/&(?:amp;)+/gi, "&"))]) ??
+  const parameters = new URLSearchParams(query.replace(/&(?:amp;)+/gi, "&"));
+  return readUri(text, withLibpqNames(parameters)) ??
     refuse("a URL with a broken %-escape", "%25 for %");
+}
+
+/**
+ * libpq's names for pgjdbc's parameters (`PGProperty.java`). `targetServerType` and `gssEncMode` are left out, and so
+ * ignored: under libpq's names they would refuse URLs and servers that work without them.
+ */
+const LIBPQ_NAMES: ReadonlyMap<string, string> = new Map([
+  ["ApplicationName", "application_name"],
+  ["channelBinding", "channel_binding"],
+  ["sslNegotiation", "sslnegotiation"],
+]);
+
+/** A parameter that is given in both spellings is not renamed, so that neither value replaces the other. */
+function withLibpqNames(parameters: URLSearchParams): (readonly [string, string])[] {
+  return Array.from(parameters, ([name, value]) => {
+    const ofLibpq = LIBPQ_NAMES.get(name);
+    return [ofLibpq === undefined || parameters.has(ofLibpq) ? name : ofLibpq, value];
+  });
 }
 
 /**
@@ -161,22 +180,33 @@ const CRITICAL_PARAMETERS = [
  */
 export function meaningOf(name: string): "setting" | "misspelt" | "foreign" {
   if (SETTING_PREFIX.test(name) || SETTING_NAME.test(name)) return "setting";
-  const plain = name.toLowerCase().replaceAll("-", "_");
   // An unknown TLS parameter must not be ignored silently.
-  const isMisspelt = /^(?:ssl|tls)/.test(plain) ||
-    CRITICAL_PARAMETERS.some((known) => distance(plain, known) <= MAX_TYPOS);
+  const isMisspelt = /^(?:ssl|tls)/i.test(name) || resembledBy(name) !== undefined;
   return isMisspelt ? "misspelt" : "foreign";
 }
 
+/** The critical parameter whose name is close to `name`. */
+function resembledBy(name: string): string | undefined {
+  const plain = name.toLowerCase().replaceAll("-", "_");
+  return CRITICAL_PARAMETERS.find((known) => distance(plain, known) <= MAX_TYPOS);
+}
+
+/** pgjdbc's TLS parameters that libpq does not have. Their names are public, and so no secret. */
+const JDBC_TLS_PARAMETER =
+  /^ssl(?:factory|factoryarg|hostnameverifier|passwordcallback|ResponseTimeout)$/;
+
 /**
  * Describes a misspelt parameter of the connection string `text`. Its name is left out where it may be the rest of an
- * unescaped secret: after a parameter that holds one, or before an `@`.
+ * unescaped secret: after a parameter that holds one, or before an `@`. The parameter that it resembles is then named
+ * instead.
  */
 export function describeMisspelt(name: string, text = ""): string {
   const isSafe = /^[a-z_-]+$/i.test(name) && text.includes(name) &&
     !/(?:pas|word|pwd|token|secret|key)\w{0,9}\s*=/i.test(text.slice(0, text.lastIndexOf(name))) &&
     !text.includes("@", text.indexOf(name));
-  return `a misspelt name (${isSafe ? `"${name}"` : "not shown"})`;
+  if (isSafe || JDBC_TLS_PARAMETER.test(name)) return `a misspelt name ("${name}")`;
+  const meant = resembledBy(name);
+  return `a misspelt name (not shown${meant === undefined ? "" : `; did you mean "${meant}"?`})`;
 }
 
 /** The Levenshtein distance. A result above {@link MAX_TYPOS} may be inexact. */

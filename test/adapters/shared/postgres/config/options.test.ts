@@ -72,6 +72,27 @@ describe("readOptions()", () => {
     expect(tls("sslmode=verify-full&sslnegotiation=direct")).toMatchObject({ direct: true });
   });
 
+  test.each([
+    ["channelBinding=require", "channel_binding=require"],
+    ["sslNegotiation=direct", "sslnegotiation=direct"],
+    ["ApplicationName=shop", "application_name=shop"],
+    ["application_name=shop&ApplicationName=other", "application_name=shop"],
+    ["targetServerType=secondary&gssEncMode=require&tcpKeepAlive=false", ""],
+  ])("readOptions() reads pgjdbc's %s as %j", (ofJdbc, ofLibpq) => {
+    const read = (query: string) =>
+      readOptions(`jdbc:postgresql://db.example/shop?user=ann&password=a&sslmode=require&${query}`);
+    const { target: { address, startup, bindsChannel, sessionType }, problems } = read(ofJdbc);
+    expect(problems).toEqual([]);
+    expect(read(ofLibpq).target).toMatchObject({ startup, bindsChannel, sessionType });
+    expect(JSON.stringify(address)).toBe(JSON.stringify(read(ofLibpq).target.address));
+  });
+
+  test("readOptions() does not let one spelling of channel binding weaken the other", () => {
+    expect(paths("postgres://h/db?channelBinding=require&channel_binding=disable")).toEqual([
+      "url?…",
+    ]);
+  });
+
   test("readOptions() accepts a Unix socket directory as the host", () => {
     expect(readOptions("postgres:///db?host=/var/run/postgresql").target.address).toMatchObject({
       host: "/var/run/postgresql",
