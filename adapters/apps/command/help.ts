@@ -9,8 +9,8 @@ export const HELP: string = `Usage: holdfast <command> [options]
 Checks PostgreSQL databases, or monitors and controls a client through its HTTP API (holdfast/hono).
 
   doctor <url …>           check these PostgreSQL URLs and recommend changes; read-only.
-                           A name such as DATABASE_URL (the default) stands for the URL in that
-                           variable of the environment, .env.local, .env or .dev.vars
+                           A name stands for the URL in that variable of the environment, .env.local,
+                           .env or .dev.vars. The default is DATABASE_URL, or else POSTGRES_URL
 
   status                   show the endpoints, their health and the last changes of state
   watch                    show status and events live, and reconnect if needed; ends with Ctrl-C.

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { DEV_VARS, EnvFiles } from "../env-files.ts";
+import { DEV_VARS, EnvFiles, type Variable } from "../env-files.ts";
 import { EXIT, type ExitCode, usageError } from "../exit-code.ts";
 import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
 import { escapeControls } from "../text.ts";
@@ -17,7 +17,7 @@ import { targetsIn, withDistinctNames } from "./collect/targets.ts";
 import { reportOf } from "./report.ts";
 import { ProgressLine } from "./progress-line.ts";
 import { nameOfAddress } from "./format.ts";
-import { uncheckedVariables, type UrlVariable, urlVariables } from "./url-variables.ts";
+import { namesOf, uncheckedVariables, type UrlVariable, urlVariables } from "./url-variables.ts";
 
 /** The arguments of `holdfast doctor`. */
 export interface DoctorArguments {
@@ -29,6 +29,9 @@ export interface DoctorArguments {
 /** The maximum number of hosts in the URLs; more is a usage error. All hosts are inspected concurrently. */
 const MAX_SERVERS = 50;
 
+/** Without an argument, the first of these variables that is set has the URL. `POSTGRES_URL` is Vercel's. */
+const DEFAULT_NAMES = ["DATABASE_URL", "POSTGRES_URL"];
+
 /** The facts collected at each address, the findings derived from them, and the exit code. */
 export interface Diagnosis {
   readonly inspections: readonly Inspection[];
@@ -38,8 +41,8 @@ export interface Diagnosis {
 
 /** Inspects the databases and prints the report. */
 export async function runDoctor(args: DoctorArguments, json: boolean): Promise<ExitCode> {
-  const given = args.urls.length === 0 ? ["DATABASE_URL"] : args.urls;
   const variables = urlVariables();
+  const given = args.urls.length === 0 ? [defaultName(variables)] : args.urls;
   const { urls, sources } = urlsOf(given, variables);
   const unchecked = uncheckedVariables(variables, given, urls);
   for (const [name, source] of json ? [] : Object.entries(sources ?? {})) {
@@ -97,22 +100,35 @@ function urlsOf(
   args: readonly string[],
   variables: readonly UrlVariable[],
 ): { urls: string[]; sources: Record<string, string> | undefined } {
-  let files: EnvFiles | undefined;
   let sources: Record<string, string> | undefined;
   const urls = args.map((given) => {
     const isName = /^[A-Z_][A-Z0-9_]*$/.test(given) || variables.some(({ name }) => name === given);
     if (!isName) return given;
-    files ??= new EnvFiles();
-    const found = files.get(given) ?? new EnvFiles(".", [DEV_VARS]).get(given);
-    if (found === undefined) {
-      throw usageError(
-        `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local, .env or .dev.vars of this folder`,
-      );
-    }
+    const found = lookUp(given);
+    if (found === undefined) throw missingUrl(given, variables);
     if (found.source !== undefined) (sources ??= {})[given] = found.source;
     return found.value;
   });
   return { urls, sources };
+}
+
+function defaultName(variables: readonly UrlVariable[]): string {
+  const name = DEFAULT_NAMES.find((one) => lookUp(one) !== undefined);
+  if (name === undefined) throw missingUrl(DEFAULT_NAMES.join(" or "), variables);
+  return name;
+}
+
+function lookUp(name: string): Variable | undefined {
+  return new EnvFiles().get(name) ?? new EnvFiles(".", [DEV_VARS]).get(name);
+}
+
+function missingUrl(wanted: string, variables: readonly UrlVariable[]): Error {
+  const others = variables.length === 0
+    ? ""
+    : `. You can also pass the name of a variable that has one: ${namesOf(variables)}`;
+  return usageError(
+    `The database URL is missing: pass it as an argument, or set ${wanted} in the environment, or in .env.local, .env or .dev.vars of this folder${others}`,
+  );
 }
 
 /**

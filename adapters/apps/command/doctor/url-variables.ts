@@ -62,6 +62,6 @@ export function uncheckedVariables(
   ];
 }
 
-function namesOf(variables: readonly UrlVariable[]): string {
+export function namesOf(variables: readonly UrlVariable[]): string {
   return list([...new Set(variables.map(({ name }) => name))]);
 }

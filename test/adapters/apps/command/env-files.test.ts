@@ -64,6 +64,25 @@ test("doctor reads .dev.vars last, and expands nothing in it", async () => {
   expect(stderr).toBe("Using A from .env\nUsing B from .dev.vars\n");
 });
 
+test("doctor takes POSTGRES_URL if DATABASE_URL is not set", async () => {
+  const url = `postgres://app:secret@127.0.0.1:${await freePort()}/`;
+  const doctor = (files: Record<string, string>, env = {}, ...args: string[]) =>
+    start(["doctor", ...args], env, folderWith(files)).ended;
+  const [inFile, inEnvironment, both, named, other] = await Promise.all([
+    doctor({ ".env.local": `POSTGRES_URL=${url}vercel` }),
+    doctor({}, { POSTGRES_URL: `${url}vercel` }),
+    doctor({ ".dev.vars": `DATABASE_URL=${url}own` }, { POSTGRES_URL: `${url}vercel` }),
+    doctor({}, { POSTGRES_URL: `${url}vercel` }, "DATABASE_URL"),
+    doctor({ ".env": `SHOP_URL=${url}shop` }),
+  ]);
+  expect(inFile.stderr).toBe("Using POSTGRES_URL from .env.local\n");
+  for (const { stdout } of [inFile, inEnvironment]) expect(stdout).toContain("127.0.0.1");
+  expect(both.stderr).toBe("Using DATABASE_URL from .dev.vars\n");
+  expect([named.code, other.code]).toEqual([2, 2]);
+  expect(other.stderr).toMatch(/DATABASE_URL or POSTGRES_URL.*SHOP_URL/s);
+  expect(other.stderr).not.toContain("secret");
+});
+
 test("the API's token is not taken from .dev.vars", () => {
   const folder = folderWith({ ".dev.vars": "HOLDFAST_TOKEN=local" });
   expect(new EnvFiles(folder).get("HOLDFAST_TOKEN")).toBeUndefined();
