@@ -40,12 +40,13 @@ export function readTransaction(
   const needsPrimary = isolation === "serializable" && isPostgres;
   const { preference, bookmark } = reads.where(needsPrimary ? "primary" : given.readPreference);
   const { transactionMs } = client.settings.execution.timeout;
+  const ofSession = defaults.hasImpliedTimeout ? 0 : defaults.timeoutMs ?? 0;
   return {
     readOnly,
     isolation,
     deferrable,
     // A session's timeout is chosen for single statements, so it only lengthens a transaction's.
-    timeoutMs: given.timeoutMs ?? Math.max(transactionMs, defaults.timeoutMs ?? 0),
+    timeoutMs: given.timeoutMs ?? Math.max(transactionMs, ofSession),
     signal: given.signal ?? defaults.signal,
     preference,
     bookmark,

@@ -162,6 +162,8 @@ export interface SessionTerms extends SessionDefaults {
   readonly exemption?: object | undefined;
   /** Equal for all sessions of one request. */
   readonly request?: RequestIdentity | undefined;
+  /** Its `timeoutMs` is a middleware's default, which must not lift a limit that the application has set. */
+  hasImpliedTimeout?: boolean;
   /** @internal */
   readonly isolate?: Isolate | undefined;
 }

@@ -102,6 +102,7 @@ export function holdfastMiddleware(
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference !== undefined && { readPreference }),
     }, carried);
+    opened["~defaults"].hasImpliedTimeout = options.timeoutMs === undefined;
     const session = scope ? adopt(opened) : opened;
     const { bookmarks } = session["~parts"];
     if (bookmarks && carrier !== "none") bookmarks.isCarried = true;

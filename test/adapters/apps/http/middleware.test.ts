@@ -8,6 +8,7 @@ import {
 } from "../../../../adapters/apps/http/mod.ts";
 import { createHoldfast, type Holdfast, isHoldfastError } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { soloStage } from "../../../support/stage/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -27,6 +28,22 @@ function appOn(db: Holdfast, options?: MiddlewareOptions): Hono<SessionEnv> {
   app.onError((error, c) => c.text(isHoldfastError(error) ? error.code : "?", 500));
   return app;
 }
+
+test.each([[{}, "DEADLINE"], [{ timeoutMs: 30_000 }, "done"]])(
+  "with %j, a transaction that outlasts the client's limit ends as %s",
+  async (options, outcome) => {
+    const { db, a, clock } = soloStage({ execution: { timeout: { transactionMs: 1_000 } } });
+    a.latencyMs = 700;
+    const app = new Hono<SessionEnv>().use(
+      holdfastMiddleware(db, { ...options, bookmark: "none" }),
+    );
+    app.get("/", async (c) => {
+      const work = c.var.db.transaction((tx) => tx.query("select 1"));
+      return c.text(await clock.runUntil(work.then(() => "done", (error) => error.code)));
+    });
+    expect(await (await app.request("/")).text()).toBe(outcome);
+  },
+);
 
 describe.skipIf(missing)(`holdfastMiddleware ${missing ?? ""}`, () => {
   let cluster: Cluster;
