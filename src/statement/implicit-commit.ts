@@ -6,20 +6,28 @@
  */
 
 import type { Classification, Dialect } from "../model/statement.ts";
+import { isDml } from "./keywords.ts";
+import { bareText, firstWords } from "./lexer.ts";
+import { transactionCommand } from "./transaction-control.ts";
 
 /**
  * Of the statements that concern the session alone, CREATE and DROP TEMPORARY do not commit, but LOCK TABLES
  * does.
  */
-const TEMPORARY = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:create|drop)\s+temporary\b/i;
-const LOCKS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:un)?lock\s+tables?\b/i;
+const TEMPORARY = /^(?:create|drop) temporary$/;
+const LOCKS = /^(?:un)?lock (?:tables?$|\/\*)/;
+const SET_COMMITS = /\b(?:autocommit|password|default role)\b/i;
 
 /**
  * Further statements that end an open transaction: a new transaction, SET autocommit, SET PASSWORD (the same
  * chapter). A procedure may contain any of them.
  */
-const ENDS_OPEN =
-  /^(?:\s|--.*\n|#.*\n|\/\*[^*]*\*\/)*(?:begin|start\s+transaction|call|load\s+index|set\b[^]*\b(?:autocommit|password|default\s+role))\b/i;
+function endsOpen(text: string): boolean {
+  const [word, next] = firstWords(text, "mysql", 2);
+  if (word === "set") return SET_COMMITS.test(bareText(text, "mysql"));
+  return word === "call" || word === "load" && next === "index" ||
+    transactionCommand(text, "mysql") === "begin";
+}
 
 /** Whether a statement may commit the open transaction before its own work. */
 export function commitsOpen(
@@ -28,7 +36,7 @@ export function commitsOpen(
   classification: Pick<Classification, "intent" | "queryType">,
 ): boolean {
   return commitsItself(dialect, text, classification) ||
-    (dialect === "mysql" && ENDS_OPEN.test(text));
+    (dialect === "mysql" && endsOpen(text));
 }
 
 /**
@@ -41,8 +49,10 @@ export function commitsItself(
   { intent, queryType }: Pick<Classification, "intent" | "queryType">,
 ): boolean {
   if (dialect !== "mysql") return false;
-  if (intent === "ddl") return !TEMPORARY.test(text);
-  return (intent === "write" && queryType === "other") || LOCKS.test(text);
+  if (isDml(queryType)) return false;
+  const start = firstWords(text, dialect, 2).join(" ");
+  if (intent === "ddl") return !TEMPORARY.test(start);
+  return (intent === "write" && queryType === "other") || LOCKS.test(start);
 }
 
 /** The error message for such a statement with a token. */

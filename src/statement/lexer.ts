@@ -21,7 +21,7 @@ import {
   OPEN,
   type StringRule,
 } from "./literals.ts";
-import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
+import { isMark, type Token, type TokenKind, wordOf, wordsOf } from "./span.ts";
 import { foldName } from "../model/values/spelling.ts";
 
 /** `1`, `1.5e-3`, `.5`, `0x1F`, `1_000`. Of `1..2` it is the first digit. */
@@ -69,6 +69,59 @@ export function tokenize(
 /** The tokens of a PostgreSQL text, as `wordOf` writes them. */
 export function wordsIn(text: string): string[] {
   return wordsOf(tokenize(text, "postgres").tokens);
+}
+
+/** A word at the very start of a text, as most texts have it. */
+const PLAIN_START = /^[a-z]+(?=[ \n]|$)/i;
+
+/**
+ * The keyword with which a text begins, after comments and opening parentheses. Empty: something else comes first, such
+ * as a semicolon. The rest of the text is not read.
+ */
+export function firstWord(text: string, dialect: Dialect): string {
+  const plain = PLAIN_START.exec(text)?.[0];
+  if (plain !== undefined) return plain.toLowerCase();
+  const token = tokenAt(text, skipMarks(text, "(", dialect), dialect);
+  return token?.kind === "word" ? token.text : "";
+}
+
+/**
+ * Up to `count` tokens of a text's first statement, as `wordOf` writes them. Empty statements are skipped, and the rest
+ * of the text is not read. The opening of a comment that MySQL runs is a token, because its version decides whether the
+ * words in it count.
+ */
+export function firstWords(text: string, dialect: Dialect, count: number): string[] {
+  const words: string[] = [];
+  let at = skipMarks(text, ";", dialect);
+  for (let token; (token = tokenAt(text, at, dialect)) && !isMark(token, ";");) {
+    if (words.push(wordOf(token)) >= count) break;
+    at = skipBlank(text, token.end, dialect);
+  }
+  return words;
+}
+
+/**
+ * A text without its comments, and without semicolons at its start and end. Its tokens stand as they are written, with
+ * one space between them. Empty if the text ends inside a string, a quoted name or a comment.
+ */
+export function bareText(text: string, dialect: Dialect): string {
+  const { tokens, complete } = tokenize(text, dialect);
+  if (!complete) return "";
+  const isCode = (token: Token): boolean => !isMark(token, ";");
+  return tokens.slice(tokens.findIndex(isCode), tokens.findLastIndex(isCode) + 1)
+    .map(({ start, end }) => text.slice(start, end)).join(" ");
+}
+
+/** The position after the whitespace, the comments and the repetitions of `mark` with which a text begins. */
+function skipMarks(text: string, mark: string, dialect: Dialect): number {
+  let at = skipBlank(text, 0, dialect);
+  while (text.charAt(at) === mark) at = skipBlank(text, at + 1, dialect);
+  return at;
+}
+
+function tokenAt(text: string, at: number, dialect: Dialect): Token | undefined {
+  if (at === OPEN || at >= text.length) return undefined;
+  return dialect === "mysql" ? readMysql(text, at) : readPostgres(text, at, "standard");
 }
 
 function skipBlank(text: string, start: number, dialect: Dialect): number {

@@ -11,8 +11,9 @@ import type { ResultLimit } from "../model/result-limit.ts";
 import type { BoundText } from "../model/transaction.ts";
 import type { Portal, RunText } from "../model/transfer.ts";
 import type { Plan } from "../statement/statement-cache.ts";
+import { beginsQuery } from "../statement/keywords.ts";
+import { firstWord } from "../statement/lexer.ts";
 
-const QUERY = /^(?:[\s(]|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*(?:select|with|values|table)\b/i;
 const WRITES = /\b(?:into|delete\s+from|update\s[^]*\bset)\b/i;
 const NO_ROWS: Answer = { rows: [], fields: [], rowsAffected: 0 };
 
@@ -27,7 +28,7 @@ export class SqlCursor {
   #taken = 0;
 
   constructor({ text, classification: { intent, statements } }: Plan, name: string) {
-    this.isQuery = statements === 1 && QUERY.test(text) &&
+    this.isQuery = statements === 1 && beginsQuery(firstWord(text, "postgres")) &&
       (intent === "read" || !WRITES.test(text));
     this.prefix = this.isQuery ? `declare ${name} no scroll cursor for ` : "";
     this.name = name;

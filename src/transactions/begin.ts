@@ -19,6 +19,7 @@ import type { ConnectionHolder } from "./connection-holder.ts";
 import { isBarred } from "../model/role-event.ts";
 import { loneReplica } from "../routing/rules/lone-replica.ts";
 import { requestCheck } from "../health/probes/requests.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 
 /** The statements that begin a transaction, in order, on one connection. */
 export function beginTexts(
@@ -37,11 +38,11 @@ export function beginTexts(
 }
 
 const PLAIN_BEGIN =
-  /^\s*(?:(begin)|start transaction)(?: isolation level (?:read committed|repeatable read|(serializable)))?(?: read only| (read write))?\s*;?\s*$/i;
+  /^(?:(begin)|start transaction)(?: isolation level (?:read committed|repeatable read|(serializable)))?(?: read only| (read write))?$/;
 
 /** The command tag of a text that only begins a transaction, in a way that the server accepts; otherwise `undefined`. */
-export function plainBeginCommand(text: string, onPrimary: boolean): string | undefined {
-  const match = PLAIN_BEGIN.exec(text);
+export function plainBeginCommand({ control }: Plan, onPrimary: boolean): string | undefined {
+  const match = PLAIN_BEGIN.exec(control?.loneBegin ?? "");
   // A hot standby refuses SERIALIZABLE and READ WRITE.
   if (match === null || !onPrimary && (match[2] ?? match[3])) return undefined;
   return match[1] ? "BEGIN" : "START TRANSACTION";

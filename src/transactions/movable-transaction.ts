@@ -9,6 +9,7 @@
  * @module
  */
 
+import type { Dialect } from "../model/statement.ts";
 import { isDemoted, isReparent } from "../outcomes/vitess.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import {
@@ -24,11 +25,11 @@ import type { ConnectionHolder } from "./connection-holder.ts";
 import { runOne } from "./steps.ts";
 import { pauseIfOverloaded, type Retries } from "./overloaded-start.ts";
 import { isPureRead } from "../statement/classify.ts";
+import { bareText, firstWords } from "../statement/lexer.ts";
+import { transactionCommand } from "../statement/transaction-control.ts";
 
-const SETUP =
-  /^\s*(?:begin|start|savepoint|release|rollback(?:\s+\w+)?\s+to|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
-const READ_WRITE = /^\s*(?:begin|start|set)\b.*(?:read\s+write|transaction_read_only)/is;
-const END = /^\s*(?:commit|end|rollback|abort)\b/i;
+const SETS_LOCAL_CONFIG = /^select set_config \( [^()]*, true \)$/i;
+const READ_WRITE = /read write|transaction_read_only/i;
 const KEEPS_SNAPSHOT = /repeatable|serializable/i;
 /** More than an ORM sends before its first write (our choice). */
 const MAX_SETUP = 32;
@@ -36,8 +37,30 @@ const MAX_SETUP = 32;
 const WAIT_RATIO = 0.8;
 
 /** Whether the statement overrides read-only mode. A switchover would lose what is written after it. */
-export function asksToWrite(text: string): boolean {
-  return READ_WRITE.test(text);
+export function asksToWrite(text: string, dialect: Dialect): boolean {
+  // A quick filter, because the first statement of each reservation comes here.
+  if (!/write|transaction_read_only/i.test(text)) return false;
+  const [word] = firstWords(text, dialect, 1);
+  return (word === "begin" || word === "start" || word === "set") &&
+    READ_WRITE.test(bareText(text, dialect));
+}
+
+/** Whether the statement only sets up its transaction: BEGIN, a savepoint, or a setting that ends with the transaction. */
+function setsUp(text: string, dialect: Dialect): boolean {
+  switch (transactionCommand(text, dialect)) {
+    case "begin":
+    case "savepoint":
+    case "release":
+    case "rollback to":
+    case "set transaction":
+    case "set constraints":
+      return true;
+    default: {
+      const start = firstWords(text, dialect, 2).join(" ");
+      return start === "set local" ||
+        start === "select set_config" && SETS_LOCAL_CONFIG.test(bareText(text, dialect));
+    }
+  }
 }
 
 /** Whether a transaction that has just begun may be on such a primary, and a write would wait. */
@@ -80,7 +103,9 @@ export class MovableTransaction {
       const sent = send();
       const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
       if (error === undefined && this.noteSetup(call)) return await sent;
-      if (statements !== 1 || intent === "transaction" && !SETUP.test(call.text)) return await sent;
+      if (statements !== 1 || intent === "transaction" && !setsUp(call.text, client.dialect)) {
+        return await sent;
+      }
       const pause = isVitess
         ? pauseIfOverloaded(holder, this.#retries, { call, error, leftMs })
         : undefined;
@@ -105,14 +130,16 @@ export class MovableTransaction {
     leftMs: () => number,
   ): Promise<boolean> {
     const holder = this.#holder, { text, transfer, settings } = call;
-    const { classification } = holder.planOf(call);
+    const { classification, control } = holder.planOf(call);
     // A move would make an open transaction of a failed one.
     if (holder.refused || holder.connection?.transactionState === "failed") return true;
     if (classification.statements !== 1 || transfer || isReplacedPrimary(holder.client, endpoint)) {
       return false;
     }
-    if (SETUP.test(text)) return this.#isSetup(call);
-    if (!isPureRead(classification)) return END.test(text);
+    if (setsUp(text, "postgres")) return this.#isSetup(call);
+    if (!isPureRead(classification)) {
+      return control?.commands[0] === "commit" || control?.commands[0] === "rollback";
+    }
     // The level may be a default of the role or the server.
     const show = { text: "show transaction_isolation", params: [], settings };
     this.#keepsSnapshot ??= KEEPS_SNAPSHOT.test(JSON.stringify(await this.#send(show, leftMs)));
@@ -120,9 +147,9 @@ export class MovableTransaction {
   }
 
   #isSetup(call: InsideCall): boolean {
-    const holder = this.#holder, { text } = call;
-    return SETUP.test(text) && holder.planOf(call).classification.statements === 1 &&
-      this.#setup.length < MAX_SETUP && (holder.client.dialect === "mysql" || !asksToWrite(text));
+    const holder = this.#holder, { text } = call, { dialect } = holder.client;
+    return setsUp(text, dialect) && holder.planOf(call).classification.statements === 1 &&
+      this.#setup.length < MAX_SETUP && (dialect === "mysql" || !asksToWrite(text, dialect));
   }
 
   /** Keeps a statement that has succeeded, if it is one that is sent again after a move. Returns whether it is. */
@@ -131,7 +158,7 @@ export class MovableTransaction {
     this.#setup.push(call);
     this.#keepsSnapshot = undefined;
     this.canMove = this.#holder.client.dialect === "mysql" ||
-      !/read\s+only|snapshot/i.test(call.text);
+      !/read only|snapshot/i.test(bareText(call.text, "postgres"));
     return true;
   }
 

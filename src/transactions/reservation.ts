@@ -252,7 +252,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #deferBegin(call: ReservedCall): Result | undefined {
     const endpoint = this.endpoint as HealthEndpoint;
     const onPrimary = this.needsPrimary && endpoint.member.role !== "replica";
-    const command = plainBeginCommand(call.text, onPrimary);
+    const command = plainBeginCommand(this.planOf(call), onPrimary);
     const mayDefer = command !== undefined && (call.mayMove ?? this.#isUnused) &&
       call.params.length === 0 && stateOf(this) === "idle" && call.signal?.aborted !== true &&
       runsSteps(this.scope) && mayDeferBegin(this) && !isReplacedPrimary(this.client, endpoint);
@@ -344,7 +344,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.#countUntil(deadlineAt);
     this.setBusy();
     const mayBegin = !this.#movable?.canMove && this.#mayBegin;
-    if (mayBegin) this.writes = this.terms.writes ?? asksToWrite((begin?.call ?? call).text);
+    if (mayBegin) {
+      this.writes = this.terms.writes ??
+        asksToWrite((begin?.call ?? call).text, this.client.dialect);
+    }
     return { call, begin, mayBegin, breaks, deadlineAt, leftMs, exchanges: 0, lost: undefined };
   }
 

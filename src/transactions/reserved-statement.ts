@@ -18,6 +18,7 @@ import type { TransactionState } from "../ports/connector.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
 import type { Plan } from "../statement/statement-cache.ts";
+import type { TransactionCommand } from "../statement/transaction-control.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import type { QueuedStatement } from "./queued-statement.ts";
@@ -155,13 +156,18 @@ export function leavesForGood({ text, classification: { intent, leavesState } }:
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */
 function commits(
   client: SessionClient,
-  { text, classification }: Plan,
+  { text, classification, control }: Plan,
   isInside: boolean,
 ): boolean {
   const { intent, statements } = classification;
   if (isInside && commitsOpen(client.dialect, text, classification)) return true;
-  if (intent === "transaction") return statements > 1 || COMMITS.test(text);
+  if (intent === "transaction") return statements > 1 || COMMITS.includes(control?.commands[0]);
   return intent === "unknown" || commitsItself(client.dialect, text, classification);
 }
 
-const COMMITS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:commit|end|prepare|xa)\b/i;
+const COMMITS: readonly (TransactionCommand | undefined)[] = [
+  "commit",
+  "commit prepared",
+  "prepare transaction",
+  "xa",
+];

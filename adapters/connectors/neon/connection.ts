@@ -21,6 +21,7 @@ import type {
   SessionSource,
   TransactionState,
 } from "../../../src/ports/connector.ts";
+import { transactionCommand } from "../../../src/statement/transaction-control.ts";
 import { HealthChecks, type HealthCheckState } from "../../shared/postgres/admin/health-checks.ts";
 import { LocalSettings, settingsQuery } from "../../shared/postgres/admin/local-settings.ts";
 import { encode, encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
@@ -62,14 +63,9 @@ interface NeonStatement extends EncodedStatement {
   readonly decode: (answer: Answer) => Answer;
 }
 
-/**
- * Matches a statement that begins a transaction, and therefore needs a WebSocket session. If the pattern misses such a
- * statement, it is sent over HTTP, and `http-query.ts` throws on its command tag.
- */
-const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
-
+/** A transaction needs a WebSocket session, and so may a script. */
 function needsSession(text: string, params: readonly unknown[], { prepare }: RunOptions): boolean {
-  return BEGINS.test(text) || (!prepare && params.length === 0);
+  return transactionCommand(text, "postgres") === "begin" || (!prepare && params.length === 0);
 }
 
 /**

@@ -8,6 +8,7 @@
 
 import type { Answer } from "../../../src/model/result.ts";
 import type { ConnectOptions, IdleSession, SessionSource } from "../../../src/ports/connector.ts";
+import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
 import {
   ConnectDeadline,
   withinDeadline,
@@ -18,9 +19,6 @@ import { sendCancel } from "./cancel.ts";
 import type { NeonTarget } from "./options.ts";
 import { openWebSocketSession, webSocketOf } from "./websocket-login.ts";
 import { type ServerFacts, type SessionUser, WebSocketSession } from "./websocket-session.ts";
-
-/** A BEGIN with nothing but transaction modes. */
-const PLAIN_BEGIN = /^\s*(?:begin|start\s+transaction)\b[a-z,\s]*;?$/i;
 
 /** The dependencies of a {@link SessionHolder}. */
 export interface HolderParts {
@@ -58,7 +56,8 @@ export class SessionHolder {
     if (idle === undefined) await this.#open(password, signal);
     if (text === "") return [];
     if (idle === undefined) return undefined;
-    const isBegin = text !== undefined && PLAIN_BEGIN.test(text);
+    const isBegin = text !== undefined && transactionCommand(text, "postgres") === "begin" &&
+      controlOf(text, "postgres").loneBegin !== undefined;
     const limits = { timeoutMs: this.#source?.validateTimeoutMs ?? 0, signal };
     try {
       const answers = await withinDeadline(limits, idle.resume(isBegin ? text : ""));

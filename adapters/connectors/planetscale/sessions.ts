@@ -8,6 +8,8 @@
  * @module
  */
 
+import { firstWord } from "../../../src/statement/lexer.ts";
+
 /** The most cached sessions; a full cache drops its oldest session. This is not a limit of PlanetScale. */
 const MAX_CACHED = 16;
 /**
@@ -49,6 +51,6 @@ export class SessionCache {
 
 /** Whether the statement is a read that leaves no session state, such as a variable or a lock, on the server. */
 export function leavesNoSessionState(text: string): boolean {
-  return /^\s*(?:select|with|show|explain)\b/i.test(text) &&
+  return /^(?:select|with|show|explain)$/.test(firstWord(text, "mysql")) &&
     !/(?<!@)@(?!@)|:=|lock|into\b/i.test(text);
 }

@@ -4,8 +4,8 @@
  * @module
  */
 
-/** Whitespace and comments before the first keyword. */
-const LEADING = /^(?:\s|#[^\n]*(?:\n|$)|--\s[^\n]*(?:\n|$)|\/\*(?!!|M!)[^]*?\*\/)*/;
+import { firstWords } from "../../../src/statement/lexer.ts";
+import { transactionCommand } from "../../../src/statement/transaction-control.ts";
 
 /** `commits first`: MySQL commits before such a statement, even if it then fails (MySQL 8.4 manual, 15.3.3). */
 export type TransactionStep =
@@ -17,18 +17,19 @@ export type TransactionStep =
 
 /** The statement's effect on the transaction, or `undefined` if it has none. */
 export function stepOf(text: string): TransactionStep | undefined {
-  const words = text.slice(LEADING.exec(text)?.[0].length ?? 0, MAX_LENGTH).toLowerCase();
-  if (/^(?:begin|start\s+transaction)\b/.test(words)) return "begins";
-  if (/^commit\b/.test(words)) return "commits";
-  if (/^rollback\b(?!\s+(?:work\s+)?to\b)/.test(words)) return "rolls back";
-  if (/^rollback\b/.test(words)) return "rolls back part";
-  return /^(?:create|alter|drop|rename|truncate)\b(?!\s+temporary\b)/.test(words)
-    ? "commits first"
-    : undefined;
+  switch (transactionCommand(text, "mysql")) {
+    case "begin":
+      return "begins";
+    case "commit":
+      return "commits";
+    case "rollback":
+      return "rolls back";
+    case "rollback to":
+      return "rolls back part";
+    default: {
+      const [word = "", next] = firstWords(text, "mysql", 2);
+      const isDdl = /^(?:create|alter|drop|rename|truncate)$/.test(word);
+      return isDdl && next !== "temporary" ? "commits first" : undefined;
+    }
+  }
 }
-
-/**
- * Only this many characters are examined, including comments. A transaction whose BEGIN comes later in the text is not
- * tracked, and is left to the server's timeout if it is abandoned.
- */
-const MAX_LENGTH = 2_000;

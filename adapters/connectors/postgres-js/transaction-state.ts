@@ -7,6 +7,11 @@
 
 import type { Answer } from "../../../src/model/result.ts";
 import type { TransactionState } from "../../../src/ports/connector.ts";
+import { scan, scanEscaped } from "../../../src/statement/lists.ts";
+import {
+  readTransactionControl,
+  transactionCommand,
+} from "../../../src/statement/transaction-control.ts";
 
 /**
  * A query that returns true if no transaction is open. With the simple query protocol, the two timestamps are equal
@@ -15,17 +20,7 @@ import type { TransactionState } from "../../../src/ports/connector.ts";
 export const IS_IDLE =
   "select pg_catalog.transaction_timestamp() = pg_catalog.statement_timestamp()";
 
-/** Matches a transaction control keyword wherever a statement can begin, including after a comment. */
-const MAY_CONTROL =
-  /(?:^|[;\n\r]|\*\/)[ \t\f\v]*(?:begin|start|commit|end|rollback|abort|prepare)\b/i;
 const MAY_BE_SCRIPT = /;\s*\S/;
-/**
- * Matches a plain commit or rollback. `rollback to savepoint` and `commit and chain` have the same command tags, but
- * leave a transaction open.
- */
-const PLAIN_END = /^\s*(?:commit|end|rollback|abort)[\s;]*$/i;
-/** Matches one DO block, whose `begin` and `end` are no transaction control. */
-const DO_BLOCK = /^do \$\$[^$]*\$\$$/;
 
 /**
  * Infers the transaction state after `text` has run. Returns `undefined` if the server has to be queried.
@@ -35,16 +30,18 @@ const DO_BLOCK = /^do \$\$[^$]*\$\$$/;
 export function stateAfter(
   before: TransactionState,
   text: string,
-  answer: Pick<Answer, "command"> | undefined,
+  answer: Answer | undefined,
 ): TransactionState | undefined {
-  if (!MAY_CONTROL.test(text) || DO_BLOCK.test(text)) {
-    return answer === undefined && before === "open" ? "failed" : before;
-  }
-  if (answer === undefined || MAY_BE_SCRIPT.test(text)) return undefined;
-  const { command = "" } = answer;
-  if (command === "BEGIN" || command === "START TRANSACTION") return "open";
-  if (!["COMMIT", "ROLLBACK", "PREPARE TRANSACTION"].includes(command)) return before;
-  // The query would take the new transaction's snapshot.
-  if (text === "commit and chain") return "open";
-  return PLAIN_END.test(text) ? "idle" : undefined;
+  const withoutControl = answer === undefined && before === "open" ? "failed" : before;
+  if (!MAY_BE_SCRIPT.test(text) && !transactionCommand(text, "postgres")) return withoutControl;
+  const scanned = scan(text, "postgres");
+  // With `standard_conforming_strings` off, the server may end a string elsewhere.
+  if (scanEscaped(text, scanned)) return undefined;
+  const { commands, movesBoundary, leavesOpen } = readTransactionControl(scanned, "postgres");
+  if (!movesBoundary && !commands.includes("rollback to")) return withoutControl;
+  if (answer === undefined || commands.length > 1) return undefined;
+  // PREPARE TRANSACTION ends the transaction, but a statement may also be prepared under that name.
+  if (commands[0] === "prepare transaction") return undefined;
+  // The server is not asked here, because the query would take the snapshot of a new transaction.
+  return leavesOpen || commands[0] === "rollback to" ? "open" : "idle";
 }

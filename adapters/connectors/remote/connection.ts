@@ -7,6 +7,7 @@
 import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
+import type { Dialect } from "../../../src/model/statement.ts";
 import {
   type BoundText,
   READ_ONLY,
@@ -14,6 +15,7 @@ import {
 } from "../../../src/model/transaction.ts";
 import type { Connection, RunOptions } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
+import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
 import type { QueryBody, TransactionBody } from "../../shared/api-format/statement.ts";
 import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 import { batchResults } from "../../shared/fetch/no-response.ts";
@@ -25,11 +27,10 @@ import type { RemoteRole } from "./remote-role.ts";
 import { RequestSlot } from "../../shared/fetch/request-slot.ts";
 import { epochMs } from "../../shared/runtimes/prerender.ts";
 
-/**
- * Matches a statement that begins a transaction, which is refused because a transaction cannot span requests. The
- * pattern need not be complete: the HTTP API refuses those statements too.
- */
-const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
+/** Whether a text begins with a BEGIN and leaves its transaction open. A transaction cannot span requests. */
+function leavesOpen(text: string, dialect: Dialect): boolean {
+  return transactionCommand(text, dialect) === "begin" && controlOf(text, dialect).leavesOpen;
+}
 
 /** After so long, an HTTP API that refused a `typed` request may have been upgraded (our choice). */
 const UNTYPED_MS = 60_000;
@@ -66,7 +67,7 @@ export class RemoteConnection implements Connection {
       return answers.then(([answer]) => answer as Answer<R>);
     }
     const answer = this.#startTyped(raw, (isTyped) => {
-      if (BEGINS.test(text)) throw noTransactions();
+      if (leavesOpen(text, this.#target.dialect)) throw noTransactions();
       const body: QueryBody = {
         ...statementBody(this.#target, { text, params }, isTyped),
         raw: true,

@@ -8,14 +8,17 @@ import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { PositionWait, ReplicationPosition } from "../../../src/model/replication-position.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
+import type { Dialect } from "../../../src/model/statement.ts";
 import type { Connection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
+import { transactionCommand } from "../../../src/statement/transaction-control.ts";
 import { type Condition, connectFailure } from "./condition.ts";
 import { withRawRows } from "./raw-rows.ts";
 import type { Reply } from "./reply.ts";
 
 /** The members of a scripted endpoint that its connections use. */
 export interface ScriptedEndpoint {
+  readonly dialect: Dialect;
   readonly condition: Condition;
   readonly writable: boolean;
   readonly statements: string[];
@@ -62,8 +65,9 @@ export class ScriptedConnection implements Connection {
   ): Promise<Answer<R>> {
     return this.#exchange(() => {
       this.#endpoint.statements.push(text);
-      if (/^(?:begin|start transaction)\b/i.test(text)) this.inTransaction = true;
-      if (/^(?:commit|rollback)\b(?! to)/i.test(text)) this.inTransaction = false;
+      const command = transactionCommand(text, this.#endpoint.dialect);
+      if (command === "begin") this.inTransaction = true;
+      if (command === "commit" || command === "rollback") this.inTransaction = false;
       const reply = this.#endpoint.answer(text, params);
       if (reply instanceof Failure && reply.connection === "broken") this.#break(reply);
       return raw && !(reply instanceof Failure) && reply !== "silence" ? withRawRows(reply) : reply;

@@ -17,6 +17,8 @@ import {
   UsageError,
 } from "../../../mod.ts";
 import { stream } from "../../../src/streaming/stream.ts";
+import { beginsQuery } from "../../../src/statement/keywords.ts";
+import { firstWord } from "../../../src/statement/lexer.ts";
 import type { PgTypes } from "../../shared/postgres/types/pg-values.ts";
 import {
   columnParsers,
@@ -217,7 +219,7 @@ export class HoldfastConnection implements DatabaseConnection {
 
 /** Whether the statement is a query that a cursor can run in a read-only transaction. */
 function isPlainRead(text: string): boolean {
-  if (!/^[\s(]*(?:select|with|values|table)\b/i.test(text)) return false;
+  if (!beginsQuery(firstWord(text, "postgres"))) return false;
   const { intent, callsUnknown } = classify(text);
   return intent === "read" && callsUnknown !== true;
 }

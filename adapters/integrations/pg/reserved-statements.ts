@@ -15,8 +15,6 @@ import type { BoundStatement, RunResult } from "./messages.ts";
 import type { OwnConnection } from "./own-connection.ts";
 import { needsOf, type SessionNeeds } from "./state/needs.ts";
 
-const COMMITS = /\b(?:commit|end)\b/i;
-
 /** A statement of the client, with the analysis of its text. */
 export interface Statement {
   readonly plan: Plan;
@@ -143,9 +141,9 @@ export class ReservedStatements {
   }
 
   /** Empties the cached catalog if the statement may have committed the change. */
-  #reportSchemaChange({ control, text }: Plan): void {
+  #reportSchemaChange({ control }: Plan): void {
     const isOpen = this.hasChangedSchema = this.#own.state.isInTransaction;
     // `commit and chain` and `commit; begin` leave a transaction open.
-    if (!isOpen || control?.movesBoundary && COMMITS.test(text)) this.#group.catalog.noteChange();
+    if (!isOpen || control?.commands.includes("commit")) this.#group.catalog.noteChange();
   }
 }

@@ -9,11 +9,9 @@ import { setImmediate } from "node:timers";
 import { keepListener } from "../../../src/entries/native-session.ts";
 import { isHoldfastError } from "../../../src/errors.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
+import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
 import { commandResult, type RawStatementResult } from "./messages.ts";
 import { isTimeout } from "./to-pg-error.ts";
-
-const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
-const TO_SAVEPOINT = /^\s*rollback\s+(?:(?:work|transaction)\s+)?to\b/i;
 
 export const LOCKS_ENDED: string =
   "holdfast/pg: a timeout or an abort has closed a client's connection, so its advisory locks and LISTENs have ended. " +
@@ -73,7 +71,7 @@ export class SessionLoss {
 
   /** Returns a successful result if `text` is the expected `rollback`, and schedules the report of the loss. */
   emulateRollback(text: string): RawStatementResult | undefined {
-    if (!this.#awaitsRollback || !ROLLBACK.test(text)) return undefined;
+    if (!this.#awaitsRollback || !isPlainRollback(text)) return undefined;
     this.#awaitsRollback = false;
     setImmediate(this.#report);
     return commandResult("ROLLBACK");
@@ -81,8 +79,14 @@ export class SessionLoss {
 
   /** Whether `text` is a nested transaction's `rollback to`, which must fail with the original error. */
   rethrowsFor(text: string): boolean {
-    return this.#awaitsRollback && TO_SAVEPOINT.test(text);
+    return this.#awaitsRollback && transactionCommand(text, "postgres") === "rollback to";
   }
+}
+
+/** Whether the text only rolls back: it is no script, and begins no further transaction. */
+function isPlainRollback(text: string): boolean {
+  const { commands, leavesOpen } = controlOf(text, "postgres");
+  return commands.length === 1 && commands[0] === "rollback" && !leavesOpen;
 }
 
 /** The one signal that cancels a client's statement, whether running or not yet sent. It cannot be reused after an abort. */

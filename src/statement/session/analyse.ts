@@ -7,6 +7,8 @@
 
 import type { Dialect } from "../../model/statement.ts";
 import type { Reading } from "../classify.ts";
+import { beginsQuery, isWriteVerb } from "../keywords.ts";
+import { firstWord } from "../lexer.ts";
 import { scan, scanEscaped } from "../lists.ts";
 import { wordAt } from "../span.ts";
 import { splitStatements } from "../statements.ts";
@@ -86,14 +88,12 @@ export function changesOf(text: string): readonly SessionChange[] {
   return isCertain ? changes : [...changes, setToUnknown(undefined)];
 }
 
-/** Leading comments are allowed, unless they contain a star. */
-const QUERY =
-  /^\s*(?:(?:--[^\n\r]*[\n\r]|\/\*[^*]*(?<!\/)\*\/)\s*)*(?:select|with|insert|update|delete)\b/i;
 const MAY_CHANGE =
   /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
 
 /** A quick filter. Within a single query, the SET of an UPDATE or the END of a CASE may begin a line. */
 function mayChange(text: string): boolean {
-  return MAY_CHANGE.test(text) &&
-    (!QUERY.test(text) || /;\s*\S|set_config|pg_settings/i.test(text));
+  if (!MAY_CHANGE.test(text)) return false;
+  const word = firstWord(text, "postgres");
+  return !beginsQuery(word) && !isWriteVerb(word) || /;\s*\S|set_config|pg_settings/i.test(text);
 }

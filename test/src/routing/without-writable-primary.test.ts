@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { rows } from "../../../adapters/connectors/scripted/mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import { INSERT, type Node, Platform } from "../topology/platform.ts";
+import { commented, POSTGRES_COMMENTS } from "../../support/comments.ts";
 
 const SELECT = "select 1";
 const READS = Object.entries<(db: Holdfast) => Promise<unknown>>({
@@ -109,6 +110,47 @@ describe("a primary in read-only mode, while a write waits", () => {
     await p.clock.runUntil(call, 2_000);
     expect(next.statements).toEqual(["begin", SET, INSERT, "commit"]);
   });
+
+  test.each(POSTGRES_COMMENTS)(
+    "a reserved transaction moves with comments: %j, %j",
+    async (...pair) => {
+      const { p, db, leadTo } = await fenced();
+      const setup = [
+        "begin",
+        "set local lock_timeout = 5",
+        "select set_config('a.b', '1', true)",
+        "savepoint s",
+      ];
+      const spelled = (texts: string[]): string[] => texts.map((text) => commented(text, pair));
+      const call = db.reserve(async (connection) => {
+        for (const text of spelled([...setup, SELECT, INSERT, "commit"])) {
+          await connection.query(text);
+        }
+      });
+      await p.clock.advance(3_000);
+      const next = Object.assign(p.node("primary"), { generation: 2 });
+      leadTo(next);
+      await p.clock.runUntil(call, 2_000);
+      expect(next.statements).toEqual(spelled([...setup, INSERT, "commit"]));
+    },
+  );
+
+  test.each(POSTGRES_COMMENTS)(
+    "a reserved transaction that reads ends at once with comments: %j, %j",
+    async (...pair) => {
+      const { p, db } = await fenced();
+      const startedAt = p.clock.now();
+      await p.clock.runUntil(
+        db.reserve(async (connection) => {
+          for (const text of ["begin", SELECT, "commit"]) {
+            await connection.query(commented(text, pair));
+          }
+        }),
+        60_000,
+      );
+      expect(p.clock.now() - startedAt).toBeLessThanOrEqual(200);
+    },
+  );
 
   describe.each([
     ["repeatable read", SELECT],

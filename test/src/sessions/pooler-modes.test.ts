@@ -131,7 +131,9 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session's re
         const session = await written(db);
         await session.query("call commits()", [], { intent: "read" });
         if (mode === "session") {
-          await session.reserve((one) => one.query("discard all"), { readOnly: true });
+          for (const text of ["discard all", "/** a */ discard all; -- b"]) {
+            await session.reserve((one) => one.query(text), { readOnly: true });
+          }
         }
         expect(await session.query("select add($1) as id", [++lastId]))
           .toMatchObject({ rows: [{ id: lastId }], servedBy: "writer" });

@@ -4,6 +4,7 @@ import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { virtualRuntime } from "../../support/virtual.ts";
 import { reserved } from "../../support/stage/reserve.ts";
 import { caught, errorOf, failure, next, soloStage, stage, told } from "../../support/stage/mod.ts";
+import { commented, POSTGRES_COMMENTS } from "../../support/comments.ts";
 
 const INSERT = "insert into t values (1)";
 
@@ -30,9 +31,41 @@ describe("losing a reserved connection", () => {
     expect(error.message).toContain("COMMIT");
   });
 
+  describe.each(["commit", "end", "END WORK", "commit and chain", "prepare transaction 'a'"])(
+    "a running %s",
+    (text) => {
+      test.each([text, `; ${text}`, ...POSTGRES_COMMENTS.map((pair) => commented(text, pair))])(
+        "may have stored the transaction: %j",
+        async (spelling) => {
+          const s = soloStage();
+          const c = await reserved(s);
+          for (const one of ["begin", INSERT]) await s.clock.runUntil(c.query(one));
+          next(s.a, failure());
+          expect(await errorOf(s, c.query(spelling))).toMatchObject({ executed: "unknown" });
+        },
+      );
+    },
+  );
+
+  test.each(["rollback", "abort", "/* commit */ rollback", "release a"])(
+    "a running %s has stored nothing",
+    async (text) => {
+      const s = soloStage();
+      const c = await reserved(s);
+      for (const one of ["begin", INSERT]) await s.clock.runUntil(c.query(one));
+      next(s.a, failure());
+      expect(await errorOf(s, c.query(text))).toMatchObject({ executed: "no" });
+    },
+  );
+
   test.each([
     "begin",
     "/* again */ start transaction",
+    "/** again */ start /* a */ transaction",
+    "# pay\ncommit",
+    "/** pay */ xa commit 'a'",
+    "/*! commit */",
+    "/** pay */ lock tables t write",
     "set autocommit = 1",
     "set password = 'x'",
     "create table u (a int)",

@@ -6,6 +6,9 @@
 
 import { type Executed, isHoldfastError, type Result, type Transaction } from "../../../../mod.ts";
 import { stream } from "../../../../src/streaming/stream.ts";
+import type { Dialect } from "../../../../src/model/statement.ts";
+import { beginsQuery } from "../../../../src/statement/keywords.ts";
+import { firstWord } from "../../../../src/statement/lexer.ts";
 import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
 import type { ResponseLimit } from "../results/response-limit.ts";
@@ -17,22 +20,25 @@ export interface ReadOptions {
 }
 
 /**
- * Matches text that can only be a query, without relying on the SQL classifier. A query cannot switch its transaction
- * to READ WRITE, because PostgreSQL refuses the switch once a snapshot is taken. Text that starts with a nested comment
- * does not match.
+ * Whether the text can only be a query, by its first word and without the SQL classifier. A query cannot switch its
+ * transaction to READ WRITE, because PostgreSQL refuses the switch once a snapshot is taken.
  */
-export const QUERY: RegExp =
-  /^(?:[ \t\r\n(]|--[^\r\n]*[\r\n]|\/\*[^*]*(?<!\/)\*\/)*(?:select|with|values|table)\b/i;
+export function isQuery(text: string, dialect: Dialect): boolean {
+  return beginsQuery(firstWord(text, dialect));
+}
 
-/** Matches EXPLAIN and SHOW, the read statements that are no queries. */
-export const EXPLAIN_OR_SHOW: RegExp = /^(?:\s|--[^\n]*\n|\/\*[^*]*\*\/)*(?:explain|show)\b/i;
+/** Whether a PostgreSQL text is an EXPLAIN or a SHOW, the read statements that are no queries. */
+export function isExplainOrShow(text: string): boolean {
+  const word = firstWord(text, "postgres");
+  return word === "explain" || word === "show";
+}
 
 /** Takes the transaction's snapshot, unless its first statement certainly does. */
 export async function keepReadOnly(
   tx: Transaction,
   first: StatementBody | undefined,
 ): Promise<void> {
-  if (!QUERY.test(first?.statement ?? "")) await tx.query("select 1");
+  if (!isQuery(first?.statement ?? "", "postgres")) await tx.query("select 1");
 }
 
 /** Runs the statements in order, and adds the index of a failing statement to its error. */
@@ -48,9 +54,9 @@ export async function readEach(
   const results: Result<unknown>[] = [];
   for (const [index, body] of statements.entries()) {
     try {
-      const isQuery = dialect === "postgres" && limit.maxFetchRows > 0 &&
-        !EXPLAIN_OR_SHOW.test(body.statement);
-      if (isQuery && needsStream) {
+      const hasRows = dialect === "postgres" && limit.maxFetchRows > 0 &&
+        !isExplainOrShow(body.statement);
+      if (hasRows && needsStream) {
         const rows: JsonBuffer[] = [];
         const onOpen = (first: Result) =>
           results.push({ ...first, kind: "rows", rows, rowsAffected: 0, command: "SELECT" });
@@ -58,7 +64,7 @@ export async function readEach(
       } else {
         const result = await tx.query(body.statement, body.params ?? [], limit.on({ raw }, index));
         limit.onResult(result, index);
-        results.push(isQuery ? { ...result, kind: "rows" } : result);
+        results.push(hasRows ? { ...result, kind: "rows" } : result);
       }
     } catch (error) {
       if (isHoldfastError(error)) Object.assign(error, { statement: index });

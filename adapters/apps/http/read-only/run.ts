@@ -20,7 +20,7 @@ import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { HttpApi } from "../http-api.ts";
 import { RESET_BEFORE_ROLLBACK } from "../../../../src/pool/session-reset/text.ts";
 import { Refusal } from "../refusal.ts";
-import { QUERY, readEach, type ReadOptions } from "./read.ts";
+import { isQuery, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";
 import { type Caller, hasScope } from "../access/scope.ts";
 
@@ -88,7 +88,9 @@ async function readSingle(
   callsUnknown: boolean,
 ): Promise<readonly Result<unknown>[] | undefined> {
   const { isolation, deferrable, raw = false, limit } = options;
-  if (only === undefined || second !== undefined || !QUERY.test(only.statement)) return undefined;
+  if (only === undefined || second !== undefined || !isQuery(only.statement, session.dialect)) {
+    return undefined;
+  }
   if (isolation !== undefined || deferrable === true) return undefined;
   const read = { reset: callsUnknown ? RESET_BEFORE_ROLLBACK : undefined, raw, limit };
   const result = await session["~queryReadOnly"](

@@ -8,7 +8,7 @@
 import { isHoldfastError, type QueryOptions } from "../../../../mod.ts";
 import type { QueryBody } from "../../../shared/api-format/statement.ts";
 import { hasScope } from "../access/scope.ts";
-import { EXPLAIN_OR_SHOW, keepReadOnly, streamRows, type StreamTerms } from "../read-only/read.ts";
+import { isExplainOrShow, keepReadOnly, streamRows, type StreamTerms } from "../read-only/read.ts";
 import { refuseWrite } from "../read-only/refuse.ts";
 import { isNoSessionError, optionsOf, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
@@ -34,7 +34,7 @@ export interface RowSource {
 export function rowSourcesOf(query: SourceQuery): RowSource[] {
   const { api, caller, session, options, body: { statement } } = query;
   const checked = hasScope(caller, "write") ? undefined : refuseWrite(statement, api.db.dialect);
-  if (api.db.dialect !== "postgres" || EXPLAIN_OR_SHOW.test(statement)) return [];
+  if (api.db.dialect !== "postgres" || isExplainOrShow(statement)) return [];
   if (checked !== undefined || isPlainQuery(api, statement)) return [readSource(query, checked)];
   const { client, reads } = session["~parts"];
   const { statements, queryType, intent } = session["~planOf"](statement).classification;

@@ -11,15 +11,14 @@
 import { changed, Failure } from "../../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../../src/model/replication-position.ts";
 import type { RunOptions } from "../../../../src/ports/connector.ts";
+import { beginsQuery } from "../../../../src/statement/keywords.ts";
+import { firstWord, firstWords } from "../../../../src/statement/lexer.ts";
+import { statementTexts } from "../../../../src/statement/statements.ts";
+import { controlOf } from "../../../../src/statement/transaction-control.ts";
 import { isRefusal, unlessRefused } from "./internal-query.ts";
 import { positionQuery, readServerPosition } from "./replication-position.ts";
 import type { TransactingConnection, TransactionBlocks } from "./transaction-blocks.ts";
 
-/** Plain queries, which cannot begin a transaction. */
-const QUERY = /^[\s(]*(?:select|with)\b/i;
-/** Commands that skip the check: they cannot run in a transaction block, and return no data that could be stale. */
-const NON_TRANSACTIONAL = /^\s*(?:discard|vacuum|alter\s+system)\b[^;]*(?:;\s*)?$/i;
-const MAY_BEGIN = /\b(?:begin|start)\b/i;
 /**
  * Prepended to a statement to end the check's transaction within the same protocol message. The pooler cannot switch
  * servers in the middle of a message, and the statement's own transaction commands work as usual.
@@ -44,7 +43,7 @@ export async function runChecked<T>(
   check: PositionCheck,
   { text, params, options, run }: CheckedStatement<T>,
 ): Promise<T> {
-  if (NON_TRANSACTIONAL.test(text)) return await run(text, options, false);
+  if (skipsCheck(text)) return await run(text, options, false);
   const { runQuery, destroy, isInTransaction } = connection;
   const { readOnly = false, prepare } = options;
   if (blocks.areRefused) throw check.decline();
@@ -63,7 +62,7 @@ export async function runChecked<T>(
     if (failure !== undefined) throw failure;
     // A statement with session settings gets no prefix, because the prefix's rollback would reset those settings.
     isPrefixed = !readOnly && options.settings === undefined && params.length === 0 &&
-      !(prepare && QUERY.test(text));
+      !(prepare && beginsQuery(firstWord(text, "postgres")));
     if (isPrefixed) return await run(PREFIX + text, { ...options, prepare: false }, true);
     const answer = await run(text, { ...options, readOnly: false }, false);
     await runQuery(readOnly ? "rollback" : "commit", false);
@@ -71,13 +70,21 @@ export async function runChecked<T>(
   } catch (error) {
     // Roll back the check's transaction, but not a transaction that the caller's text began. After a syntax error not
     // even the prefix has run, so the open transaction is still the check's.
-    const mayBeCallersTransaction = isPrefixed && MAY_BEGIN.test(text) && !isSyntaxError(error);
+    const mayBeCallersTransaction = isPrefixed && !isSyntaxError(error) &&
+      controlOf(text, "postgres").commands.includes("begin");
     if (!mayBeCallersTransaction && isInTransaction()) {
       await runQuery("rollback", false).catch(destroy);
     }
     if (isRefusal(error, [CANNOT_COMMIT]) && !isInTransaction()) throw check.decline();
     throw isPrefixed ? withoutPrefix(error) : error;
   }
+}
+
+/** Whether the text is one command that cannot run in a transaction block, and returns no data that could be stale. */
+function skipsCheck(text: string): boolean {
+  const [word, next] = firstWords(text, "postgres", 2);
+  return (word === "discard" || word === "vacuum" || word === "alter" && next === "system") &&
+    statementTexts(text, "postgres").length === 1;
 }
 
 /**

@@ -6,21 +6,29 @@
  */
 
 import { hasTimeLiteral } from "./time-literals.ts";
-import { wordsIn } from "../../../../src/statement/lexer.ts";
+import { firstWord, wordsIn } from "../../../../src/statement/lexer.ts";
 import { beginsQuery, isWriteVerb } from "../../../../src/statement/keywords.ts";
-
-/** Leading comments are allowed, unless nested. */
-const FIRST_WORD = /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(\w+)/;
+import {
+  type TransactionCommand,
+  transactionCommand,
+} from "../../../../src/statement/transaction-control.ts";
 
 /** These have neither a plan nor columns. */
-const TRANSACTION_COMMAND = /^(?:begin|start|commit|end|rollback|savepoint|release)$/i;
+const PREPARABLE_COMMANDS: readonly (TransactionCommand | undefined)[] = [
+  "begin",
+  "commit",
+  "rollback",
+  "savepoint",
+  "release",
+  "rollback to",
+];
 
 /** A quick filter: FULL, or CONFLICT with a target that is more than a list of columns. */
 const MAY_NEED_VALUES = /\b(?:full\b|conflict\b(?!\s*(?:\((?:[\w\s,]|"\w+")*\)\s*)?do\s))/i;
 
 /** Whether the text is a query or changes rows, as opposed to a utility statement. */
 export function isQuery(text: string): boolean {
-  const word = firstWord(text).toLowerCase();
+  const word = firstWord(text, "postgres");
   // The server keeps the columns of these as they were described ("cached plan must not change result type").
   return beginsQuery(word) || isWriteVerb(word);
 }
@@ -28,11 +36,7 @@ export function isQuery(text: string): boolean {
 export function isPreparable(text: string): boolean {
   return isQuery(text)
     ? !hasTimeLiteral(text) && !needsValuesToPlan(text)
-    : TRANSACTION_COMMAND.test(firstWord(text));
-}
-
-function firstWord(text: string): string {
-  return FIRST_WORD.exec(text)?.[1] ?? "";
+    : PREPARABLE_COMMANDS.includes(transactionCommand(text, "postgres"));
 }
 
 /**

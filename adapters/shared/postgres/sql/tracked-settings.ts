@@ -5,6 +5,7 @@
  */
 
 import type { SessionChange } from "../../../../src/statement/session/session-use.ts";
+import { controlOf } from "../../../../src/statement/transaction-control.ts";
 
 /** The settings that affect parsing, and that RESET ALL resets. */
 const RESETTABLE: readonly string[] = [
@@ -58,6 +59,13 @@ export function changesToParsing(
   // A plain COMMIT or ROLLBACK needs no tracking, because ReadyForQuery shows that the transaction has ended. That does
   // not hold if the same text begins another transaction.
   const isOnlyEnd = changes.every(({ kind }) => kind === "end") &&
-    !/\b(?:chain|begin|start)\b/i.test(text);
+    !beginsAnother(text);
   return isOnlyEnd ? [] : changes;
+}
+
+function beginsAnother(text: string): boolean {
+  // A quick filter.
+  if (!/chain|begin|start/i.test(text)) return false;
+  const { commands, leavesOpen } = controlOf(text, "postgres");
+  return leavesOpen || commands.length > 1;
 }

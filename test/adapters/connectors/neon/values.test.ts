@@ -181,11 +181,15 @@ describe.skipIf(missing)(`values ${missing ?? ""}`, () => {
     expect(http.usable).toBe(true);
   });
 
-  test("a BEGIN behind a comment is rejected over HTTP with NO_SESSION", async () => {
-    await expect(http.run("/* hidden */ begin", [], PREPARE)).rejects.toMatchObject({
-      origin: "client",
-      code: "NO_SESSION",
-    });
+  test("a BEGIN behind a comment begins a transaction", async () => {
+    const connection = await neon(double.options()).connect(LIMIT);
+    for (
+      const text of ["/** a */ begin", "insert into item (a) values (-1)", "/** b */ rollback"]
+    ) {
+      await connection.run(text, [], PREPARE);
+    }
+    await connection.close();
+    expect(await cluster.primary.query("select from item where a = -1")).toEqual([]);
   });
 });
 

@@ -39,6 +39,7 @@ test.each([
   ["select a := 1", false],
   ["select get_lock('a', 1)", false],
   ["select 1 into outfile 'x'", false],
+  ["/** a */ select 1", true],
   ["set @@x = 1", false],
   ["insert into t values (1)", false],
 ])("%s leaves no session state: %s", (text, expected) => {
@@ -54,9 +55,15 @@ test.each([
   ["rollback work", "rolls back"],
   ["rollback to savepoint a", "rolls back part"],
   ["rollback work to a", "rolls back part"],
+  ["rollback /* a */ to a", "rolls back part"],
+  ["start /* a */ transaction", "begins"],
+  ["; commit", "commits"],
+  ["create /* a */ temporary table t (a int)", undefined],
+  ["/** a */ create table t (a int)", "commits first"],
   ["beginning", undefined],
   ["savepoint a", undefined],
   ["select 'commit'", undefined],
 ])("the effect of %s on the transaction is: %s", (text, expected) => {
   expect(stepOf(text)).toBe(expected);
+  expect(stepOf(`/* ${"long ".repeat(1_000)}*/ ${text}`)).toBe(expected);
 });

@@ -200,6 +200,14 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
         ["commit; select 1 / (3 - n) from generate_series(1, 5) as n", "idle"],
         ["begin; select 1 / 0", "failed"],
         ["-- last\nend", "idle"],
+        // SET TRANSACTION fails if the connector has asked the server for the state.
+        ["begin; -- traced", "open"],
+        ["set transaction isolation level serializable", "open"],
+        ["/** traced */ commit and chain", "open"],
+        ["set transaction isolation level repeatable read", "open"],
+        ["prepare transaction as select 1", "open"],
+        ["select 1 / 0", "failed"],
+        ["; abort /* and chain */", "idle"],
       ] as const;
       for (const [text, state] of steps) {
         await errorOf(connection.run(text, [], { prepare: false }));

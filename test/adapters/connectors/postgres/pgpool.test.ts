@@ -99,6 +99,25 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       }]);
     });
 
+    test.each(["", "/** a */ "])(
+      "a connection goes on after its %scommit has failed",
+      async (comment) => {
+        await using db = connect(pgpool.url());
+        await db.reserve(async (connection) => {
+          await connection.query("begin");
+          await connection.query("insert into once values ($1), ($1)", [1]);
+          await expect(connection.query(`${comment}commit`)).rejects.toMatchObject({
+            sqlState: "23505",
+          });
+          await connection.query("begin");
+          await connection.query("insert into once values ($1)", [null]);
+          await connection.query("savepoint a");
+          expect((await connection.query("select $1::int as n", [1])).rows).toEqual([{ n: 1 }]);
+          await connection.query("rollback");
+        });
+      },
+    );
+
     test("a savepoint that is rolled back does not move the transaction to a replica", async () => {
       await reset();
       await using db = connect(pgpool.url());

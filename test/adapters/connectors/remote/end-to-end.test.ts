@@ -221,6 +221,14 @@ describe.skipIf(missing)(`calls through remote() and the HTTP API ${missing ?? "
     expect(error.message).toContain("db.batch()");
   });
 
+  test.each(["", "/** a */ "])(
+    "a script that holds a whole transaction runs: %j",
+    async (comment) => {
+      await near.execute(`${comment}begin; insert into note values ('a'); commit`);
+      expect(await count()).toBe(1);
+    },
+  );
+
   // The last one: the primary stays dead.
   test("if the remote primary dies, writes fail without retry, reads work, and no circuit opens", async () => {
     await cluster.primary.kill();

@@ -29,6 +29,16 @@ async function answeredAt({ clock, server }: Stage, count: number): Promise<numb
   return clock.runUntil(Promise.all(answers));
 }
 
+test("a scripted connection follows transaction commands that have comments", async () => {
+  const line = await stage({ latencyMs: 0 }).server.connect();
+  const states = [];
+  for (const text of ["/** a */ begin", "rollback /* a */ to s", "-- a\nend"]) {
+    await line.run(text, []);
+    states.push(line.inTransaction);
+  }
+  expect(states).toEqual([true, true, false]);
+});
+
 describe("a scripted endpoint's metrics and latency", () => {
   test("measure() returns the configured connection counts, lag and position", async () => {
     const { server } = stage({ latencyMs: 0, role: "replica" });

@@ -84,6 +84,15 @@ describe.skipIf(whyNoCluster() !== undefined)("query_timeout", () => {
     client.release();
   });
 
+  test("is not hidden by the error of a rollback with comments", async () => {
+    const client = await pool.connect();
+    using _ = { [Symbol.dispose]: () => client.release() };
+    for (const text of ["begin", "savepoint a"]) await client.query(text);
+    await expect(client.query("select pg_sleep(600)")).rejects.toMatchObject(TIMED_OUT);
+    await expect(client.query("/** a */ rollback to a")).rejects.toMatchObject(TIMED_OUT);
+    expect((await client.query("/** a */ rollback; -- b")).command).toBe("ROLLBACK");
+  });
+
   test.each([
     ["begin", "select pg_sleep(600)", TIMED_OUT],
     ["select 1", "select pg_sleep(600)", TIMED_OUT],

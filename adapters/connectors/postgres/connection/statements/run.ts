@@ -11,6 +11,7 @@
 
 import { Failure } from "../../../../../src/model/failure.ts";
 import type { Answer, RawRow } from "../../../../../src/model/result.ts";
+import { transactionCommand } from "../../../../../src/statement/transaction-control.ts";
 import { uncacheable } from "../../../../shared/postgres/config/hyperdrive.ts";
 import {
   isUnsupportedOrForbidden,
@@ -32,7 +33,7 @@ import type { Request } from "../pipeline.ts";
 import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
-import { COMMITS, stepBefore } from "./sequential.ts";
+import { stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
 import { EXPLAIN, wasRight } from "./trial.ts";
 import {
@@ -262,8 +263,9 @@ export class Run implements Request {
   #risk(): Risk {
     if (!this.#mayRestart) return "none";
     const { text, options } = this.steps.at(-1) as Step; // `steps` is never empty
-    const staysOpen = this.steps.length > 1 && !COMMITS.test(text);
-    return staysOpen || options.safety === "read" ? "rerun" : "refusal";
+    if (options.safety === "read") return "rerun";
+    const staysOpen = this.steps.length > 1 && transactionCommand(text, "postgres") !== "commit";
+    return staysOpen ? "rerun" : "refusal";
   }
 
   /**

@@ -9,8 +9,8 @@ import { LIKE_A_WRITE } from "../../../../shared/postgres/admin/local-settings.t
 import { isQuery } from "../../../../shared/postgres/sql/preparable.ts";
 import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { StatementSender } from "./statement-sender.ts";
-
-export const COMMITS: RegExp = /^\s*(?:commit|end)\b/i;
+import { bareText } from "../../../../../src/statement/lexer.ts";
+import { transactionCommand } from "../../../../../src/statement/transaction-control.ts";
 
 class SettingsStep extends Step {}
 
@@ -28,9 +28,8 @@ export function settingsStep(sender: StatementSender, step: Step): Step | undefi
 export function stepBefore(sender: StatementSender, step: Step): Step | undefined {
   const command = sender.status.pipelining === "split" ? commandBefore(sender, step) : undefined;
   const before = command ? new Step(command, [], INTERNAL_QUERY) : settingsStep(sender, step);
-  sender.lastCommand = !before && /^\s*(?:commit|end|rollback)\b/i.test(step.text)
-    ? step
-    : undefined;
+  const isCommand = !before && transactionCommand(step.text, "postgres") !== undefined;
+  sender.lastCommand = isCommand ? step : undefined;
   step.isSimple ||= !(step instanceof SettingsStep) && fitsOneMessage(step);
   return before;
 }
@@ -57,16 +56,20 @@ function commandBefore(
   { text, options }: Step,
 ): string | undefined {
   const last = lastCommand?.text ?? "";
+  const previous = transactionCommand(last, "postgres");
+  const command = transactionCommand(text, "postgres");
   // A script goes to the primary only, and would leave the transaction open on a replica.
-  if (pipeline.inTransaction && /^rollback; /i.test(text)) return "rollback";
+  const isRollbackScript = command === "rollback" &&
+    bareText(text, "postgres").toLowerCase().startsWith("rollback ; ");
+  if (pipeline.inTransaction && isRollbackScript) return "rollback";
   // After a COMMIT has failed, the proxy refuses every statement (25P02).
-  if (!pipeline.inTransaction && COMMITS.test(last) && !lastCommand?.result) {
+  if (!pipeline.inTransaction && previous === "commit" && !lastCommand?.result) {
     return "rollback";
   }
   // After ROLLBACK TO, it forgets that the transaction has written, and sends its reads to a replica.
-  const hasForgotten = /^rollback to /i.test(last) &&
+  const hasForgotten = previous === "rollback to" &&
     (last.includes(" holdfast_") || options.settings !== undefined);
-  return hasForgotten && pipeline.transactionState === "open" && !COMMITS.test(text)
+  return hasForgotten && pipeline.transactionState === "open" && command !== "commit"
     ? LIKE_A_WRITE
     : undefined;
 }

@@ -6,6 +6,8 @@
  */
 
 import type { SessionSettings } from "../../../../../src/model/session-settings.ts";
+import { isWriteVerb } from "../../../../../src/statement/keywords.ts";
+import { firstWord } from "../../../../../src/statement/lexer.ts";
 import {
   setLocalCommands,
   settingsQuery,
@@ -30,7 +32,7 @@ import { isGuessWrong, keepsForm } from "./parameter-types.ts";
 import type { ExecMode, Plan, Statement } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
-import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
+import { endsSavepoint, EXPLAIN } from "./trial.ts";
 import { endSavepoint, RELEASE, SAVEPOINT, writeCheck } from "./type-check.ts";
 import { MAX_PARAMS, MAX_ROW_LIMIT, MAX_SAVEPOINTS } from "../limits.ts";
 import { epochMs } from "../../../../shared/runtimes/prerender.ts";
@@ -81,7 +83,7 @@ export class StatementSender implements PlanningContext {
   });
   /** The time for cache expiry. All steps of one socket write share one clock reading. */
   now = 0;
-  /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
+  /** The last step, if it was a transaction command (`sequential.ts`). */
   lastCommand: Step | undefined;
   /** Whether the last statement has left the savepoint of its trial (`trial.ts`). */
   hasSavepoint = false;
@@ -115,7 +117,7 @@ export class StatementSender implements PlanningContext {
 
   /** Whether a trial's savepoint has to be released before the step. */
   needsRelease({ text }: Step): boolean {
-    return this.hasSavepoint && !ENDS_SAVEPOINT.test(text);
+    return this.hasSavepoint && !endsSavepoint(text);
   }
 
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
@@ -161,7 +163,7 @@ export class StatementSender implements PlanningContext {
     if (mode === "prepared" && statement?.fixedFor === statement?.name && !this.status.isPooled) {
       return statement?.decoder?.unknownTypes.length !== 0;
     }
-    return !/^\s*(?:insert|update|delete|merge)\b/i.test(text) || /returning/i.test(text);
+    return !isWriteVerb(firstWord(text, "postgres")) || /returning/i.test(text);
   }
 
   /** Writes a step's messages, without a Sync. */

@@ -12,6 +12,7 @@
  */
 
 import { quietly } from "../../../../../src/model/quietly.ts";
+import { transactionCommand } from "../../../../../src/statement/transaction-control.ts";
 import type { TypeMap } from "../../../../shared/postgres/types/type-map.ts";
 import { isQuery } from "../../../../shared/postgres/sql/preparable.ts";
 import type { Step } from "../step.ts";
@@ -23,8 +24,13 @@ import { Plan, type Statement } from "./plan.ts";
 import { MAX_SAVEPOINTS } from "../limits.ts";
 
 export const EXPLAIN = "explain ";
+
 /** A trial's savepoint is the newest, so these commands end it too. */
-export const ENDS_SAVEPOINT: RegExp = /^\s*(?:commit|end|rollback|release)\b/i;
+export function endsSavepoint(text: string): boolean {
+  const command = transactionCommand(text, "postgres");
+  return command === "commit" || command === "rollback" || command === "rollback to" ||
+    command === "release";
+}
 
 /** The connection state on which a trial depends. */
 export interface TrialContext {

@@ -130,6 +130,15 @@ describe.skipIf(whyNoCluster())("a read with unknown types in a transaction", ()
     expect(await run(select, 7)).toHaveLength(1);
   });
 
+  test.each(["commit", "/** a */ commit", "abort"])(
+    "leaves its savepoint for %s to end",
+    async (text) => {
+      const { run, select } = await begin();
+      await run(select, 7);
+      expect(await sentBy(() => run(text))).not.toMatch(/release/i);
+    },
+  );
+
   test("leaves no savepoint for a stream's next fetch", async () => {
     await using db = connect(cluster.primary.url());
     const sent = await sentBy(() =>
