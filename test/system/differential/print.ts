@@ -23,7 +23,7 @@ import { SLOW_SECONDS, WARM_UP } from "./run/run.ts";
 
 /** The tables and functions that a program uses are those of `schema.ts`. */
 export function printProgram(program: Program, surface: Surface): string {
-  const { limit, onConnect, hearsNotices, steps } = program;
+  const { limit, onConnect, hearsNotices, steps, comments } = program;
   const db = surface === "pool" ? "pool" : "db";
   const checkedOut = new Set<number>();
   const lines = steps.flatMap((step, i) => {
@@ -37,6 +37,7 @@ export function printProgram(program: Program, surface: Surface): string {
   });
   return [
     ...limit === undefined ? [] : [`// ${limit}: ${LIMITS[limit]} ms`],
+    ...comments === undefined ? [] : [`// Before and after every statement: ${show(comments)}`],
     ...hearsNotices ? ["// The clients listen for notices."] : [],
     ...onConnect === undefined ? [] : [`pool.on("connect", (c) => c.query(${show(onConnect)}));`],
     ...lines,

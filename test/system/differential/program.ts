@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { Comments } from "../../support/comments.ts";
+
 /** `pool`: `holdfast/pg`. `methods`: `db.query`, `db.transaction`, `db.batch` and `db.reserve`. */
 export const SURFACES = ["pool", "methods"] as const;
 export type Surface = typeof SURFACES[number];
@@ -168,6 +170,8 @@ export interface Program {
   readonly onConnect: string | undefined;
   readonly hearsNotices: boolean;
   readonly steps: readonly Step[];
+  /** What a tracer puts around every statement of the application, also around BEGIN and COMMIT. */
+  readonly comments?: Comments | undefined;
 }
 
 export function fragment(

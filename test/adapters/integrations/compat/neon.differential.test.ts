@@ -16,6 +16,7 @@ import {
 } from "../../../support/lazy-programs.ts";
 import { type Double, startDouble } from "../../connectors/neon/double.ts";
 import { SCHEMA, serverError, shown, template, TYPES, VALUES } from "./statements.ts";
+import { commented, type Comments, POSTGRES_COMMENTS } from "../../../support/comments.ts";
 
 type Sql = model.NeonQueryFunction<boolean, boolean>;
 type Case = (sql: Sql) => PromiseLike<unknown>;
@@ -95,6 +96,22 @@ const CASES: Record<string, Case> = {
       array['a'::"char"] f, array[1::oid] g, array['1'::money] h, array['now'::regproc] i, array[numrange(1, 2)] j, '0044-03-15 BC'::date k`,
 };
 
+/** Each statement of these has the comments around it. */
+function commentedCases(comments: Comments): [string, Case][] {
+  const query = (sql: Sql, text: string, ...values: unknown[]) =>
+    sql.query(commented(text, comments), values);
+  return Object.entries<Case>({
+    "a select": (sql) => query(sql, "select * from users where id = $1", 1),
+    "a procedure": (sql) => query(sql, "call grow()"),
+    "a list": (sql) =>
+      sql.transaction([
+        query(sql, "set local work_mem = '5MB'"),
+        query(sql, "update users set age = $1", 5),
+        query(sql, "show work_mem"),
+      ]),
+  }).map(([title, work]) => [`${title} between ${JSON.stringify(comments)}`, work]);
+}
+
 /** The driver's parsers are no data. */
 function described(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(described);
@@ -170,7 +187,7 @@ describe.skipIf(whyNoCluster())(
     )("with %s and %j", (target, options) => {
       const ours = () => neon(target === "a URL" ? url : db, options) as never as Sql;
 
-      test.each(Object.entries(CASES))(
+      test.each([...Object.entries(CASES), ...POSTGRES_COMMENTS.flatMap(commentedCases)])(
         "%s gives the same result or error, and leaves the same rows",
         async (_, work) => {
           expect(await outcome(ours(), work)).toBe(

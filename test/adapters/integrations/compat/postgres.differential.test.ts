@@ -8,6 +8,12 @@ import postgres from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { postgresJsDriver, programs, run, TABLES } from "../../../support/lazy-programs.ts";
 import { SCHEMA, serverError, shown, template, TYPES, VALUES } from "./statements.ts";
+import {
+  commented,
+  commentedTemplate,
+  type Comments,
+  POSTGRES_COMMENTS,
+} from "../../../support/comments.ts";
 
 type Sql = model.Sql;
 type Case = (sql: Sql) => PromiseLike<unknown>;
@@ -173,6 +179,61 @@ const CASES: Record<string, Case> = {
   },
 };
 
+/** Runs the texts on a reserved connection, and goes on after an error. */
+async function onReserved(sql: Sql, texts: readonly string[]): Promise<unknown[]> {
+  const reserved = await sql.reserve();
+  const results = [];
+  for (const text of texts) results.push(await reserved.unsafe(text).catch(({ code }) => code));
+  reserved.release();
+  return results;
+}
+
+const GROW = "update users set age = age + 1 returning age";
+const TRANSACTIONS: Record<string, readonly string[]> = {
+  "a commit": ["begin", "set transaction isolation level serializable", GROW, "commit"],
+  "a rollback": ["start transaction", "set local work_mem = '5MB'", GROW, "show work_mem", "abort"],
+  "savepoints": [
+    "begin",
+    GROW,
+    "savepoint a",
+    GROW,
+    "select 1 / 0",
+    "rollback to a",
+    "release a",
+    "end",
+  ],
+  "a chain": ["begin", GROW, "commit and chain", GROW, "rollback"],
+  "a commit after an error": ["begin", GROW, "select 1 / 0", GROW, "commit"],
+};
+
+/** Each statement of these has the comments around it. */
+function commentedCases(comments: Comments): [string, Case][] {
+  const tag = (sql: Pick<Sql, "unsafe">) => (strings: TemplateStringsArray, ...values: number[]) =>
+    (sql as Sql)(commentedTemplate(strings, comments), ...values);
+  return Object.entries<Case>({
+    "a select": (sql) => tag(sql)`select * from users where id = ${1}`,
+    "an update": (sql) => tag(sql)`update users set age = ${2}`,
+    "a syntax error": (sql) => tag(sql)`select ${1} frm users wher`,
+    "a cursor": (sql) => collect(tag(sql)`select generate_series(1, ${3}::int) n`.cursor(2)),
+    "a script": (sql) =>
+      onReserved(sql, [
+        ["begin", GROW, "commit"].map((text) => commented(text, comments)).join(";"),
+      ]),
+    "begin": (sql) =>
+      sql.begin(async (tx) => [
+        await tag(tx)`set transaction isolation level repeatable read`,
+        await tag(tx)`update users set age = ${2}`,
+        await tx.savepoint((inner) => tag(inner)`update users set age = ${-1}`).catch(() => 0),
+      ]),
+    ...Object.fromEntries(
+      Object.entries(TRANSACTIONS).map(([title, texts]) => [
+        `reserve with ${title}`,
+        (sql: Sql) => onReserved(sql, texts.map((text) => commented(text, comments))),
+      ]),
+    ),
+  }).map(([title, work]) => [`${title} between ${JSON.stringify(comments)}`, work]);
+}
+
 const numeric = {
   to: 1700,
   from: [1700],
@@ -250,7 +311,7 @@ describe.skipIf(whyNoCluster())(
         !(name.includes("fetch_types") && writesArrays.test(title))
       );
 
-      test.each(cases)(
+      test.each([...cases, ...POSTGRES_COMMENTS.flatMap(commentedCases)])(
         "%s gives the same result or error, and leaves the same rows",
         async (_, work) => {
           expect(await outcome(ours, work)).toBe(await outcome(theirs, work));

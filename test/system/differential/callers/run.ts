@@ -16,6 +16,7 @@ import type { Answer } from "../run/subject.ts";
 import type { Database, Driver } from "./database.ts";
 import { type Injected, Network, type Sender } from "./network.ts";
 import { type Call, CALLERS, type Plan } from "./plan.ts";
+import { commented, COMMENTS } from "../../../support/comments.ts";
 
 export interface Finding extends Found {
   readonly path: string;
@@ -74,7 +75,9 @@ function bindCall(call: Call, path: string, ledger: Ledger, { name }: Database):
   const form = call.kind === "script" ? "literals" : "parameters";
   const bound = call.statements.map((statement, i): Marked => {
     const marks = statement.values.includes(MARK) ? [ledger.markOf(`${path}.${i}`)] : [];
-    const text = name === "planetscale" ? statement.text.replaceAll(HOLE, "?") : statement.text;
+    const plain = name === "planetscale" ? statement.text.replaceAll(HOLE, "?") : statement.text;
+    // The first caller has no comments, and each of the others has its own.
+    const text = commented(plain, COMMENTS[call.caller - 1]);
     const fill = (hole: symbol): unknown => hole === MARK ? marks[0] : call.caller;
     return { ...bind({ ...statement, text, form }, fill), marks };
   });

@@ -25,6 +25,7 @@ import { DATA_TOPICS } from "./data-topics.ts";
 import { PLAN_TOPICS } from "./plan-topics.ts";
 import { SESSION_TOPICS } from "./session-topics.ts";
 import { type Statements, statementsOf } from "./statements.ts";
+import { POSTGRES_COMMENTS } from "../../../support/comments.ts";
 
 /** How many statements a program uses again and again, in different sessions and states. */
 const RECURRING = 3;
@@ -62,7 +63,10 @@ function orWho(statement: Statement): Statement {
   return isUnfit ? WHO : statement;
 }
 
-/** Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections. */
+/**
+ * Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections.
+ * Every second has comments around all of its statements.
+ */
 export function programs(setting: Setting): fc.Arbitrary<Program> {
   // pgpool-II sends only a single SET to all of its servers.
   const onConnect = ON_CONNECT.filter((text) =>
@@ -89,6 +93,7 @@ export function programs(setting: Setting): fc.Arbitrary<Program> {
         onConnect: rarely(setting.surface === "pool", 2, ...onConnect),
         hearsNotices: fc.constantFrom(false, false, false, true),
         steps: fc.array(some, { minLength: 12, maxLength: 20 }).map((steps) => steps.flat()),
+        comments: rarely(true, 2, ...POSTGRES_COMMENTS),
       });
     });
   });

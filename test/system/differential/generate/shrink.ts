@@ -44,6 +44,7 @@ function smallerPrograms(program: Program): Program[] {
     ...changed(program, "steps", ...cuts, ...smallerLists(steps, smallerSteps)),
     ...changed(program, "onConnect", undefined),
     ...changed(program, "hearsNotices", false),
+    ...changed(program, "comments", undefined),
   ];
 }
 

@@ -12,6 +12,7 @@ import type { Characteristics, Program, Tenant } from "../program.ts";
 import type { Bound } from "./bind.ts";
 import { LIMITS } from "./operator.ts";
 import type { Answer, Client, Queryable, Subject, Transaction } from "./subject.ts";
+import { commented } from "../../../support/comments.ts";
 
 export interface PoolSubjectOptions {
   readonly program: Program;
@@ -101,7 +102,8 @@ export class PoolSubject implements Subject {
     { isolation, readOnly }: Characteristics,
   ): Promise<void> {
     const client = await this.#checkOut(false);
-    const send = (text: string): Promise<Answer[]> => client.query({ text, values: [] });
+    const send = (text: string): Promise<Answer[]> =>
+      client.query({ text: commented(text, this.#options.program.comments), values: [] });
     let isBroken = false;
     const tx: Transaction = {
       query: (bound) => client.query(bound),

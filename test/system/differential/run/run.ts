@@ -24,6 +24,7 @@ import { LockWaits } from "./lock-waits.ts";
 import type { Operator } from "./operator.ts";
 import type { Answer, Client, Queryable, Subject, Transaction } from "./subject.ts";
 import type { Witness } from "./witness.ts";
+import { commented } from "../../../support/comments.ts";
 
 /** After so many quick runs, holdfast pipelines a read. */
 export const WARM_UP = 20;
@@ -270,12 +271,13 @@ export class Run {
   }
 
   async #call(target: Target, call: Call): Promise<Outcome> {
-    const { witness, ledger, operator, program: { limit }, setting: { surface } } = this.#scene;
+    const { witness, ledger, operator, program: { limit, comments }, setting: { surface } } =
+      this.#scene;
     const { path, statements, obstacle } = call;
     const point = this.point(path, target, statements);
     const marks: number[] = [];
     const bound = statements.map((statement) =>
-      bind(statement, (hole) => {
+      bind({ ...statement, text: commented(statement.text, comments) }, (hole) => {
         if (hole !== MARK) return call.pause ?? 0;
         marks.push(ledger.markOf(`${path} write ${marks.length + 1}`));
         return marks.at(-1);
