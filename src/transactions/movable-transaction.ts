@@ -26,8 +26,16 @@ import { runOne } from "./steps.ts";
 import { pauseIfOverloaded, type Retries } from "./overloaded-start.ts";
 import { isPureRead } from "../statement/classify.ts";
 import { bareText, firstWords } from "../statement/lexer.ts";
-import { transactionCommand } from "../statement/transaction-control.ts";
+import { type TransactionCommand, transactionCommand } from "../statement/transaction-control.ts";
 
+const SETUP_COMMANDS: readonly (TransactionCommand | undefined)[] = [
+  "begin",
+  "savepoint",
+  "release",
+  "rollback to",
+  "set transaction",
+  "set constraints",
+];
 const SETS_LOCAL_CONFIG = /^select set_config \( [^()]*, true \)$/i;
 const READ_WRITE = /read write|transaction_read_only/i;
 const KEEPS_SNAPSHOT = /repeatable|serializable/i;
@@ -47,20 +55,10 @@ export function asksToWrite(text: string, dialect: Dialect): boolean {
 
 /** Whether the statement only sets up its transaction: BEGIN, a savepoint, or a setting that ends with the transaction. */
 function setsUp(text: string, dialect: Dialect): boolean {
-  switch (transactionCommand(text, dialect)) {
-    case "begin":
-    case "savepoint":
-    case "release":
-    case "rollback to":
-    case "set transaction":
-    case "set constraints":
-      return true;
-    default: {
-      const start = firstWords(text, dialect, 2).join(" ");
-      return start === "set local" ||
-        start === "select set_config" && SETS_LOCAL_CONFIG.test(bareText(text, dialect));
-    }
-  }
+  if (SETUP_COMMANDS.includes(transactionCommand(text, dialect))) return true;
+  const start = firstWords(text, dialect, 2).join(" ");
+  return start === "set local" ||
+    start === "select set_config" && SETS_LOCAL_CONFIG.test(bareText(text, dialect));
 }
 
 /** Whether a transaction that has just begun may be on such a primary, and a write would wait. */

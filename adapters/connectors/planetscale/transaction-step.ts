@@ -17,19 +17,12 @@ export type TransactionStep =
 
 /** The statement's effect on the transaction, or `undefined` if it has none. */
 export function stepOf(text: string): TransactionStep | undefined {
-  switch (transactionCommand(text, "mysql")) {
-    case "begin":
-      return "begins";
-    case "commit":
-      return "commits";
-    case "rollback":
-      return "rolls back";
-    case "rollback to":
-      return "rolls back part";
-    default: {
-      const [word = "", next] = firstWords(text, "mysql", 2);
-      const isDdl = /^(?:create|alter|drop|rename|truncate)$/.test(word);
-      return isDdl && next !== "temporary" ? "commits first" : undefined;
-    }
-  }
+  const command = transactionCommand(text, "mysql");
+  if (command === "begin") return "begins";
+  if (command === "commit") return "commits";
+  if (command === "rollback") return "rolls back";
+  if (command === "rollback to") return "rolls back part";
+  const [word = "", next] = firstWords(text, "mysql", 2);
+  const isDdl = /^(?:create|alter|drop|rename|truncate)$/.test(word);
+  return isDdl && next !== "temporary" ? "commits first" : undefined;
 }
