@@ -44,6 +44,11 @@ export function isWriteVerb(word: string): word is "insert" | "update" | "delete
   return word === "insert" || word === "update" || word === "delete" || word === "merge";
 }
 
+/** Whether the word begins a statement that reads or changes rows, as opposed to a utility statement. */
+export function beginsQueryOrWrite(word: string): boolean {
+  return beginsQuery(word) || isWriteVerb(word);
+}
+
 /** Whether a statement of this type reads or changes rows. */
 export function isDml(type: string): boolean {
   return type === "select" || isWriteVerb(type);

@@ -6,6 +6,8 @@
 
 import type { Failure } from "../../model/failure.ts";
 import type { Answer } from "../../model/result.ts";
+import { beginsQueryOrWrite } from "../../statement/keywords.ts";
+import { firstWord } from "../../statement/lexer.ts";
 import { type RunRequest, send } from "../send.ts";
 import type { Connection, RunOptions, Step, StepsOutcome } from "../../ports/connector.ts";
 
@@ -21,11 +23,14 @@ export const own = (text: string): Step => ({ text, params: [], options: UNNAMED
 export const BEGIN: Step = own("begin");
 export const COMMIT: Step = { ...own("commit"), options: { ...UNNAMED, safety: "write" } };
 
-export const QUERY: RegExp = /^\s*(?:select|with|insert|update|delete|merge)\b/i;
+/** Whether the text reads or changes rows, and so takes a snapshot. */
+export function isQuery(text: string): boolean {
+  return beginsQueryOrWrite(firstWord(text, "postgres"));
+}
 
 /** The steps between a BEGIN and `rest`. `step` takes a snapshot, which SET TRANSACTION and LOCK have to precede. */
 export function afterBegin(step: Step, rest: readonly Step[]): Step[] {
-  return QUERY.test(rest[0]?.text ?? "") ? [step] : [step, own("commit and chain")];
+  return isQuery(rest[0]?.text ?? "") ? [step] : [step, own("commit and chain")];
 }
 
 /** Several statements in one request, between which a pooler keeps the session. */

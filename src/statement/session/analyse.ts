@@ -7,7 +7,7 @@
 
 import type { Dialect } from "../../model/statement.ts";
 import type { Reading } from "../classify.ts";
-import { beginsQuery, isWriteVerb } from "../keywords.ts";
+import { beginsQueryOrWrite } from "../keywords.ts";
 import { firstWord } from "../lexer.ts";
 import { scan, scanEscaped } from "../lists.ts";
 import { wordAt } from "../span.ts";
@@ -94,6 +94,6 @@ const MAY_CHANGE =
 /** A quick filter. Within a single query, the SET of an UPDATE or the END of a CASE may begin a line. */
 function mayChange(text: string): boolean {
   if (!MAY_CHANGE.test(text)) return false;
-  const word = firstWord(text, "postgres");
-  return !beginsQuery(word) && !isWriteVerb(word) || /;\s*\S|set_config|pg_settings/i.test(text);
+  return !beginsQueryOrWrite(firstWord(text, "postgres")) ||
+    /;\s*\S|set_config|pg_settings/i.test(text);
 }

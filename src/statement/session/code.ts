@@ -6,6 +6,7 @@
  * @module
  */
 
+import { endOfComment, OPEN } from "../literals.ts";
 import { lazy } from "../../model/lazy.ts";
 import { SETTING } from "../functions/effects.ts";
 import { type SessionChange, setToUnknown } from "./session-use.ts";
@@ -47,8 +48,10 @@ const VISIBLE =
  * Dynamic SQL may set anything, unless a trigger runs a visible statement. Elsewhere a caller may choose its table.
  */
 export function effectsByKeywords(text: string, isTrigger = false): StateEffects {
+  // Plain comments go first, because a `/*` in a string would hide them.
+  const plain = text.replace(/--[^\n]*|\/\*[^*]*\*\//g, " ");
   // The SET of an UPDATE may begin a string.
-  const code = `${text};${text.replace(/--[^\n]*|\/\*[^*]*\*\//g, " ")}`
+  const code = `${text};${plain};${withoutBlockComments(plain)}`
     .replace(/('\s*update\s[^;]*?\|\|\s*'\s*)set\b/gi, "$1");
   const isDynamic = code.split(EXECUTE).slice(1).some((rest) =>
     !isTrigger || !isVisible(rest, code)
@@ -57,6 +60,20 @@ export function effectsByKeywords(text: string, isTrigger = false): StateEffects
     sets: isDynamic || SETS.test(code) || settingFunctions().test(code),
     holds: HOLDS.test(code),
   };
+}
+
+/** Puts a space for each comment, also inside strings, which may hold code. */
+function withoutBlockComments(text: string): string {
+  let code = "";
+  let from = 0;
+  for (const { index } of text.matchAll(/\/\*/g)) {
+    if (index < from) continue;
+    const end = endOfComment(text, index, true);
+    if (end === OPEN) break;
+    code += `${text.slice(from, index)} `;
+    from = end;
+  }
+  return code + text.slice(from);
 }
 
 /** Whether `rest` begins with a visible statement, or with a variable to which `code` assigns nothing else. */

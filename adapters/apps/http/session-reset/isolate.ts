@@ -16,7 +16,7 @@ import type { Connection, Step, StepsOutcome } from "../../../../src/ports/conne
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { inBlocks, inScript } from "./script.ts";
 import { PoolerSession } from "./pooler-session.ts";
-import { BEGIN, COMMIT, own, QUERY, runAll } from "../../../../src/pool/session-reset/steps.ts";
+import { BEGIN, COMMIT, isQuery, own, runAll } from "../../../../src/pool/session-reset/steps.ts";
 import { resetTo } from "../../../../src/pool/session-reset/text.ts";
 import { endRequest, send, statementRequest } from "../../../../src/pool/send.ts";
 
@@ -87,7 +87,7 @@ async function resetAfter(
 ): Promise<StepsOutcome> {
   const step = steps[0] as Step; // never empty
   const isPlain = mayPipeline && steps.length === 1 && connection.isPooled !== true &&
-    step.options.prepare && step.options.readOnly !== true && QUERY.test(step.text);
+    step.options.prepare && step.options.readOnly !== true && isQuery(step.text);
   // As a write, which the driver never runs twice: a read may write through a view.
   const sent = isPlain
     ? pipelined(connection, { ...step, options: { ...step.options, safety: "write" } }, true)

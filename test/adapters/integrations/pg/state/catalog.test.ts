@@ -60,6 +60,14 @@ test.each([
   expect(effectsByKeywords(code).sets).toBe(true);
 });
 
+test.each(["/* a */", "/** a */", "/* a /* b */ c */", "-- a\n"])(
+  "a function's SET is seen behind the comment %j",
+  (comment) => {
+    expect(effectsByKeywords(`begin ${comment} set app.tenant = 1; end`).sets).toBe(true);
+    expect(effectsByKeywords(`begin update t ${comment} set n = 1; end`).sets).toBe(false);
+  },
+);
+
 describe("the cache", () => {
   afterEach(() => void vi.useRealTimers());
   const [one, two] = [names("table one"), names("table two")];
