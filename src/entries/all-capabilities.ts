@@ -5,7 +5,7 @@
  * @module
  */
 
-import { inBackground } from "../async/background.ts";
+import { inBackground, outsideRender } from "../async/background.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
 import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
@@ -45,7 +45,7 @@ import { writeOnce } from "../exactly-once/idempotent-write.ts";
 import { tokenTexts } from "../exactly-once/rules/table.ts";
 import type { ListeningScope } from "../listening/state.ts";
 import { withFiringAlerts } from "../client/alerts/firing.ts";
-import { checkAlertsIfDue, startAlerting } from "../client/alerts/alerting.ts";
+import { checkAlertsIfDue, mayNeedRequest, startAlerting } from "../client/alerts/alerting.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readRequired, readSettings } from "../options/session-settings.ts";
@@ -129,8 +129,9 @@ export const alerts: Alerts = {
     alerting: createAlertingState(
       client.settings.alerts.deliver.map((sink) => {
         const deliver = inSession(client, sink);
+        const inContext = mayNeedRequest(sink) ? outsideRender : inBackground;
         return new AlertDelivery<AlertChange>(
-          (alert, signal) => inBackground(client.runtime, () => deliver(alert, signal)),
+          (alert, signal) => inContext(client.runtime, () => deliver(alert, signal)),
           client.runtime.clock,
         );
       }),

@@ -27,6 +27,9 @@ export interface Clock {
 /** A source of random numbers from [0, 1). */
 export type Random = () => number;
 
+/** @internal Runs `work` at once, in some asynchronous context. */
+export type InContext = <T>(work: () => T) => T;
+
 /** @internal A value that follows a function's asynchronous calls, as `AsyncLocalStorage` does. */
 export interface AsyncLocal<T> {
   run<R>(value: T, work: () => R): R;
@@ -63,7 +66,11 @@ export interface Runtime {
   /** @internal The request in which it is called, if the platform tells. */
   readonly invocation?: () => Invocation | undefined;
   /** @internal Runs `work` outside the running request's asynchronous context, but for what keeps the work alive. */
-  readonly outsideRequest?: <T>(work: () => T) => T;
+  readonly outsideRequest?: InContext;
+  /** @internal Runs `work` outside a framework's render. The application's own values of that context stay. */
+  readonly outsideRender?: InContext;
+  /** @internal Captures the asynchronous context, which stays in memory for as long as the result does. */
+  readonly captureContext?: () => InContext;
   /** @internal Whether the platform freezes the process after each request, without a way to delay that. */
   readonly freezes?: () => boolean;
   /**

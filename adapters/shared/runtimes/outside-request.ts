@@ -8,12 +8,10 @@
  * @module
  */
 
-import type { AsyncLocal } from "../../../src/ports/runtime.ts";
+import type { AsyncLocal, InContext } from "../../../src/ports/runtime.ts";
 import { asyncLocalClass, builtinModule } from "./async-local.ts";
 import { outsideRender } from "./next-render.ts";
 import { vercelContext } from "./serverless.ts";
-
-type InContext = <T>(work: () => T) => T;
 
 interface AsyncHooks {
   readonly AsyncResource: new (type: string) => {
@@ -46,9 +44,13 @@ function contextWithOnly(kept: object | undefined): InContext {
     resource.runInAsyncScope(() => storageOfKept ? storageOfKept.run(kept, work) : work());
 }
 
+/** `Runtime.captureContext`. */
+export function captureContext(): InContext {
+  return asyncLocalClass()?.snapshot?.() ?? inSameContext;
+}
+
 function emptiedSnapshot(): InContext {
-  const snapshot = (): InContext => asyncLocalClass()?.snapshot?.() ?? inSameContext;
-  return contextWithOnly(undefined)(() => outsideRender(snapshot));
+  return contextWithOnly(undefined)(() => outsideRender(captureContext));
 }
 
 /** Runs a function in the context that loaded this module, without the values that could be removed from it. */

@@ -13,7 +13,8 @@ import { asyncLocal, asyncLocalFault } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { bodyIn } from "./body-context.ts";
 import { processInstances } from "./instances.ts";
-import { outsideRequest } from "./outside-request.ts";
+import { outsideRender } from "./next-render.ts";
+import { captureContext, outsideRequest } from "./outside-request.ts";
 import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
@@ -36,6 +37,8 @@ export const webRuntime: Runtime = {
   background: true,
   invocation: vercelInvocation,
   outsideRequest,
+  outsideRender,
+  captureContext,
   mayPrerender,
   freezes: isLambda,
   instances: processInstances,

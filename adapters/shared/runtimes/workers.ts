@@ -79,6 +79,7 @@ const workerdRuntime: Omit<Runtime, "persistentIO"> = {
   background: false,
   // Work here needs its request, for I/O and often for bindings, and a snapshot may be refused in another request.
   outsideRequest: outsideRender,
+  outsideRender,
   signer: webSigner,
   connectSlots: limitConnects(clock, here),
 };

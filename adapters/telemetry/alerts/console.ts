@@ -34,6 +34,7 @@ export function toConsole(options: ConsoleOptions = {}): AlertSink {
   };
   const isGlobal = (options.console ?? console) === console;
   return Object.assign(sink, {
+    "~needsNoRequest": isGlobal,
     sinkId: isGlobal ? "console" : `logger ${String(options.console?.error)}`,
   });
 }

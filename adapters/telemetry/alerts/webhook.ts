@@ -66,7 +66,10 @@ export function webhookWithRuntime(
 ): AlertSink {
   const settings = readWebhook(url, options);
   const sink: AlertSink = (alert, signal) => deliver(runtime, settings, alert, signal);
-  return Object.assign(sink, { sinkId: `webhook ${shortDigest(new URL(url).href)}` });
+  return Object.assign(sink, {
+    sinkId: `webhook ${shortDigest(new URL(url).href)}`,
+    "~needsNoRequest": true,
+  });
 }
 
 const DEFAULT_RUNTIME: WebhookRuntime = {

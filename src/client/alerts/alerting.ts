@@ -4,23 +4,32 @@
  * @module
  */
 
-import { backgroundTimer } from "../../async/background.ts";
+import { backgroundTimer, outsideRender } from "../../async/background.ts";
 import { allDelivered } from "../../observability/alert-queues.ts";
 import type { AlertMetrics } from "../../observability/rules/alert-metrics.ts";
 import { QUIET, stepAlerts } from "../../observability/rules/alerts.ts";
+import type { AlertSink } from "../../ports/observer.ts";
 import { detailsOf, isDownReplica, readMetrics } from "./readings.ts";
 import { recordAlerts } from "./record.ts";
 import { raise, shareAlerts } from "./routing.ts";
 import type { ClientState, Hooks } from "../client-state.ts";
 import { readStats } from "../statistics.ts";
-import { ownFiring } from "./state.ts";
+import { inSinkContext, ownFiring } from "./state.ts";
 
 /** Starts the timer, if the runtime allows work between requests. */
 export function startAlerting(client: ClientState): Partial<Hooks> {
   const { sharedState, settings, runtime } = client;
   if (settings.alerts.rules.length === 0) return {};
+  if (runtime.captureContext && settings.alerts.deliver.some(mayNeedRequest)) {
+    client.alerting.sinkContext = outsideRender(runtime, runtime.captureContext);
+  }
   if (runtime.background) schedule(client);
   return sharedState ? shareAlerts(client, sharedState) : {};
+}
+
+/** Whether the sink may run code of the application. holdfast's own sinks say when they do not. */
+export function mayNeedRequest(sink: AlertSink): boolean {
+  return !("~needsNoRequest" in sink && sink["~needsNoRequest"] === true);
 }
 
 function schedule(client: ClientState): void {
@@ -29,7 +38,7 @@ function schedule(client: ClientState): void {
   const dueAt = clock.now() + intervalMs;
   alerting.timer = backgroundTimer(client.runtime, intervalMs, () => {
     alerting.blockedMs += Math.max(0, clock.now() - dueAt);
-    void checkAlerts(client);
+    void inSinkContext(alerting, () => checkAlerts(client));
     schedule(client);
   });
 }

@@ -19,6 +19,7 @@ import {
 import type { SharedState } from "../../sharing/state.ts";
 import { alarmingMs, OF_ONE_PROCESS } from "./readings.ts";
 import { claimDatedAlerts } from "./record.ts";
+import { inSinkContext } from "./state.ts";
 import type { ClientState, Hooks } from "../client-state.ts";
 
 /** Emits a change that this process has found, and sends it unless another process does. */
@@ -88,10 +89,11 @@ export function shareAlerts(client: ClientState, sharedState: SharedState): Part
     delivery.take(change);
   }, runtime.clock);
   return {
-    afterSnapshot() {
-      for (const alert of outageAlerts(client)) claimIfDue(client, alert, alerting.sinks);
-      claimDatedAlerts(client);
-    },
+    afterSnapshot: () =>
+      inSinkContext(alerting, () => {
+        for (const alert of outageAlerts(client)) claimIfDue(client, alert, alerting.sinks);
+        claimDatedAlerts(client);
+      }),
   };
 }
 

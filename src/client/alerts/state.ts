@@ -7,7 +7,7 @@
 import type { AlertDelivery } from "../../observability/alert-delivery.ts";
 import type { Recipient, SharedAlert } from "../../observability/alert-queues.ts";
 import { type AlertChange, type AlertState, firing } from "../../observability/rules/alerts.ts";
-import type { Timer } from "../../ports/runtime.ts";
+import type { InContext, Timer } from "../../ports/runtime.ts";
 import type { AlertClaims } from "../../sharing/state.ts";
 
 export interface AlertingState extends AlertClaims {
@@ -32,6 +32,11 @@ export interface AlertingState extends AlertClaims {
    * durations, because nothing was observed in it.
    */
   blockedMs: number;
+  /**
+   * The asynchronous context of the client's first call, without its render. It is kept only for a sink of the
+   * application, which may read it when an alert is due and no request runs.
+   */
+  sinkContext: InContext | undefined;
 }
 
 /** The state at the start. Starts nothing. */
@@ -49,7 +54,13 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
     dueAt: -Infinity,
     claims: undefined,
     timer: undefined,
+    sinkContext: undefined,
   };
+}
+
+/** Runs work that may raise alerts outside a request. */
+export function inSinkContext<T>({ sinkContext }: AlertingState, work: () => T): T {
+  return sinkContext ? sinkContext(work) : work();
 }
 
 /** The rules that fired at this client's last check. */
