@@ -17,6 +17,7 @@ import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
 import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
 import type { ClientState, Hooks } from "./client-state.ts";
+import { checkAfterCall } from "../health/probes/caller-check.ts";
 import { probeAfterCall } from "../health/probes/monitor.ts";
 
 const CALL_HOOKS: CallHooks = {
@@ -34,6 +35,7 @@ const CALL_HOOKS: CallHooks = {
   ended(scope, { ticket, now }) {
     const { client } = scope;
     if (ticket) returnTicket(client as FailoverClient, ticket, "answered");
+    if (client.monitor.awaitingCaller.size > 0) checkAfterCall(scope);
     probeAfterCall(scope, now);
   },
 };

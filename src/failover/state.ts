@@ -18,7 +18,7 @@ import type { PromotionAttempts } from "./rules/promotion-attempts.ts";
 import type { AdmissionTicket } from "../call/state.ts";
 import type { WaitPolicy } from "./rules/wait-policies.ts";
 import type { Subrequests } from "./rules/subrequests.ts";
-import type { Timer } from "../ports/runtime.ts";
+import type { InContext, Timer } from "../ports/runtime.ts";
 import type { Queue } from "../async/queue.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -148,6 +148,8 @@ export interface Wait {
 export interface WaitingCall extends Wait, WatchedWork {
   readonly operation: FailoverOperation;
   readonly bytes: number;
+  /** The caller's asynchronous context, in which a round of probes can get its credentials. */
+  readonly inContext: InContext | undefined;
   state: "waiting" | "admitted" | "left";
   wake: (() => void) | undefined;
 }
@@ -197,6 +199,8 @@ export interface WaitQueue {
   readonly overtaking: { lastSeen?: Promise<unknown> | undefined; isUnderWay?: boolean };
   /** When the last round of probes began. */
   roundAt: number;
+  /** How many waiting calls the rounds pass over, because a login with their credentials has failed. */
+  refusedCallers: number;
   readonly subrequests: Subrequests;
   /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
   atBegin: Readonly<WaitQueue["counts"]> | undefined;

@@ -125,6 +125,11 @@ export interface Monitor {
   reviewAt: number;
   /** The endpoints whose first check waited for a connection when the checks were planned. */
   awaitingConnection: readonly HealthEndpoint[];
+  /**
+   * The endpoints whose last check could not log in outside a call, so the next call has them checked
+   * (`probes/caller-check.ts`). With each, the time from which a check tries again without a call.
+   */
+  readonly awaitingCaller: Map<HealthEndpoint, number>;
   /** Until when the first checks wait for the shared state; `-Infinity`: no checks run at intervals yet. */
   notBefore: number;
 }

@@ -8,7 +8,7 @@
  * @module
  */
 
-import { inBackground } from "../async/background.ts";
+import { outsideRender } from "../async/background.ts";
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import { ClosedError, type HoldfastError } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -151,7 +151,7 @@ export class Subscriptions implements SubscriptionSet {
         },
       });
       this.#connection = connection;
-      await inBackground(this.runtime, () => this.#serve(connection));
+      await outsideRender(this.runtime, () => this.#serve(connection));
       await connection.close();
     } catch (thrown) {
       this.#connection?.destroy();

@@ -7,6 +7,7 @@
 
 import { CREDENTIALS_FAILED, type Failure } from "../model/failure.ts";
 import type { Dialect } from "../model/statement.ts";
+import type { Connector } from "../ports/connector.ts";
 import { classifyFailure } from "./classify-failure.ts";
 
 /** Codes of failures before the client reaches the server: name lookup and credentials. */
@@ -29,4 +30,22 @@ export function isAboutServer(failure: Failure, dialect: Dialect): boolean {
   if (failure.code !== undefined && BEFORE_SERVER.has(failure.code)) return false;
   const { kind, scope } = classifyFailure(failure, dialect);
   return scope === "endpoint" && kind !== "misconfigured";
+}
+
+/**
+ * Whether the failure may only show that a function of the application ran outside a call: the function threw, or the
+ * login was refused with what it returned.
+ */
+export function mayLackCaller(
+  failure: Failure,
+  { mayNeedCaller, dialect, transport }: Connector,
+): boolean {
+  if (mayNeedCaller !== true) return false;
+  const { code, origin, phase } = failure;
+  if (code === CREDENTIALS_FAILED) return true;
+  const isRefused = classifyFailure(failure, dialect).kind === "misconfigured";
+  if (transport !== "http") return isRefused && origin === "server";
+  // An error of the application's `fetch` itself has no code of the network. PlanetScale's connector calls that `FETCH`.
+  const isOfFetch = origin === "network" && phase === "sent" && (code ?? "FETCH") === "FETCH";
+  return isRefused || isOfFetch;
 }

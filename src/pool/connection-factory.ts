@@ -6,6 +6,7 @@
  */
 
 import { connectsToBegin, mayGrow, type PermitLimits } from "./rules/permits.ts";
+import { mayLackCaller } from "../outcomes/about-server.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { ConnectReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
@@ -236,9 +237,20 @@ export class ConnectionFactory {
     return leases.size === 0 ? "first need" : "callers waited";
   }
 
-  /** Opens one connection, whatever the limits are. Never rejects. */
-  async connect(because: ConnectReason = this.#reason()): Promise<void> {
+  /**
+   * Opens one connection, whatever the limits are. It logs in with the context of the caller that waits for it, because a
+   * timer or another connection's end may have begun it. Never rejects.
+   */
+  connect(because: ConnectReason = this.#reason()): Promise<void> {
+    const { callerContexts, waiters, permits } = this.#host;
+    const waiter = callerContexts && (waiters.at(permits.connecting) ?? waiters.at(0));
+    const inContext = waiter && callerContexts?.get(waiter);
+    return inContext ? inContext(() => this.#open(because)) : this.#open(because);
+  }
+
+  async #open(because: ConnectReason): Promise<void> {
     const host = this.#host;
+    const isRefill = because === "minimum" && this.#isWarm && host.permits.waiting === 0;
     const { clock, permits, generation, counts, slots } = host;
     const cancelled = this.#cancelled;
     permits.connecting++;
@@ -262,8 +274,11 @@ export class ConnectionFactory {
     } catch (thrown) {
       early?.end();
       permits.connecting--;
-      // Callers that wait get connections of the next generation.
-      if (generation === host.generation && cancelled === this.#cancelled) {
+      if (isRefill && mayLackCaller(thrown as Failure, this.#connector)) {
+        // The next caller has its own credentials. The next health check warms the pool again.
+        this.#isWarm = false;
+      } else if (generation === host.generation && cancelled === this.#cancelled) {
+        // Otherwise callers that wait get connections of the next generation.
         this.#refused(thrown as Failure);
       }
     }

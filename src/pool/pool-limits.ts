@@ -53,6 +53,7 @@ export interface PoolEnvironment {
   readonly keepsSessions?: boolean;
   readonly invocation?: Runtime["invocation"];
   readonly outsideRequest?: Runtime["outsideRequest"];
+  readonly captureContext?: Runtime["captureContext"];
   /**
    * A uniform draw from [0, 1): pools of many processes do not replace their connections in step.
    */

@@ -7,6 +7,7 @@
 
 import type { CloseReason, ConnectReason } from "../model/connection-event.ts";
 import type { Connection } from "../ports/connector.ts";
+import type { InContext } from "../ports/runtime.ts";
 import type { EarlyReadHost, EarlyReads } from "./early-reads.ts";
 import type { GracefulClose } from "./graceful-close.ts";
 import type { Lease, Waiter } from "./lease.ts";
@@ -20,6 +21,8 @@ export interface PoolParts extends PoolEnvironment, EarlyReadHost {
   readonly closer: GracefulClose;
   readonly generation: number;
   readonly leases: ReadonlySet<Lease>;
+  /** The asynchronous contexts of the callers that wait, if a login may need them. */
+  readonly callerContexts: WeakMap<Waiter, InContext> | undefined;
   progressAt: number;
   /** Keeps the platform awake for what a connection has to do after its caller was answered. */
   readonly waitUntil?: (work: Promise<unknown>) => void;

@@ -24,7 +24,7 @@ import {
 } from "./rules/permits.ts";
 import type { AdoptionReason, CloseReason, ConnectReason } from "../model/connection-event.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
-import type { Clock } from "../ports/runtime.ts";
+import type { Clock, InContext } from "../ports/runtime.ts";
 import { Bulkhead } from "./bulkhead.ts";
 import { Pipelines } from "./pipelining/pipelines.ts";
 import { GracefulClose } from "./graceful-close.ts";
@@ -65,6 +65,8 @@ export class Pool implements PoolParts {
   readonly counts: PoolCounts;
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
+  readonly callerContexts: WeakMap<Waiter, InContext> | undefined;
+  readonly #captureContext: PoolEnvironment["captureContext"];
   readonly #idle: IdleConnections;
   readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
@@ -86,6 +88,10 @@ export class Pool implements PoolParts {
   constructor(connector: Connector, place: PoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     this.clock = place.clock;
     this.outsideRequest = place.outsideRequest;
+    // Over HTTP the credentials go with the statement, not with the connect.
+    const logsInAsCaller = connector.mayNeedCaller === true && connector.transport !== "http";
+    this.callerContexts = logsInAsCaller ? new WeakMap() : undefined;
+    this.#captureContext = place.captureContext;
     this.slots = place.slots;
     this.keeps = place.keeps;
     this.offset = place.offset;
@@ -122,7 +128,10 @@ export class Pool implements PoolParts {
   acquire(waiter: Waiter, now: number): Lease | undefined {
     const admitted = admission(this.permits, this.limits);
     const mayWait = admitted !== "refuse" && !this.isClosed;
-    if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) return undefined;
+    if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) {
+      if (this.callerContexts) this.#noteContext(waiter);
+      return undefined;
+    }
     if (admitted === "now") {
       const idle = this.takeValidated(now);
       if (idle) return heldBy(idle, waiter, now);
@@ -130,12 +139,17 @@ export class Pool implements PoolParts {
     if (this.isClosed) waiter.refused(poolClosed());
     else if (admitted === "refuse") waiter.refused(queueFull(this.permits));
     else {
+      if (this.callerContexts) this.#noteContext(waiter);
       waiter.waitsSince = now;
       this.waiters.add(waiter);
       this.permits.waiting++;
       this.#serveWaiting();
     }
     return undefined;
+  }
+
+  #noteContext(waiter: Waiter): void {
+    if (this.#captureContext) this.callerContexts?.set(waiter, this.#captureContext());
   }
 
   /** Queues a caller that was admitted earlier, before those that came after `since`. */
@@ -467,6 +481,7 @@ export class Pool implements PoolParts {
     const { permits } = this;
     const next = permits.inUse < permits.allowed ? this.waiters.next() : undefined;
     if (next) {
+      this.callerContexts?.delete(next);
       permits.waiting--;
       lease.state = "inUse";
       countUse(permits);

@@ -459,6 +459,11 @@ export interface Connector {
   readonly listens?: boolean;
   /** @internal Whether its connections have `runSteps`. */
   readonly runsSteps?: boolean;
+  /**
+   * @internal Whether it gets its credentials from a function of the application, or sends through its `fetch`. Such a
+   * function may need the asynchronous context of a call.
+   */
+  readonly mayNeedCaller?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */

@@ -155,11 +155,13 @@ function silenceOf(
 
 /** Whether this process would run a trial now. A trial alone must not wake a database that scales to zero. */
 function mayCheck(
-  { closed, suspension, runtime }: SharingClient,
+  { closed, suspension, runtime, monitor }: SharingClient,
   { calledAt, cached }: SharedState,
-  { connector, lastError }: SharingEndpoint,
+  endpoint: SharingEndpoint,
 ): boolean {
+  const { connector, lastError } = endpoint;
   if (closed || suspension?.stopsProbes || isLoginError(lastError)) return false;
+  if (monitor.awaitingCaller.has(endpoint)) return false;
   if (connector.scalesToZero !== true) return true;
   // The coordinator gets no calls, but it knows how many processes there are.
   if (runtime.coordinates === true) return (cached?.fleet ?? 0) > 0;

@@ -37,16 +37,31 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
   );
 }
 
+/** A check has been answered. Repeats a trial that had no credentials, in the asynchronous context of that check. */
+export function repeatTrial(
+  { scope }: SharingClient,
+  sharedState: SharedState,
+  endpoint: SharingEndpoint,
+): Promise<void> | undefined {
+  const { granted } = endpoint.shared;
+  if (granted?.needsCaller !== true || endpoint.lastError) return undefined;
+  endpoint.shared.granted = { token: granted.token, isRunning: true };
+  return passesTrial(scope, endpoint)
+    .then((passed) => endTrial(scope.client, sharedState, endpoint, passed));
+}
+
 /** Makes the result of the endpoint's running trial due for a report. */
 export function endTrial(
-  { runtime, settings }: SharingClient,
+  { runtime, settings, monitor }: SharingClient,
   sharedState: SharedState,
-  { id, shared, lastError }: SharingEndpoint,
+  endpoint: SharingEndpoint,
   passed: boolean,
 ): void {
+  const { id, shared, lastError } = endpoint;
   if (!shared.granted?.isRunning) return;
   shared.granted.isRunning = false;
-  if (!passed && isLoginError(lastError)) return;
+  shared.granted.needsCaller = !passed && monitor.awaitingCaller.has(endpoint);
+  if (shared.granted.needsCaller || (!passed && isLoginError(lastError))) return;
   const now = runtime.clock.now();
   const entry = entryOf(sharedState, id);
   const ageMs = now - (entry?.suspectSince ?? entry?.openedAt ?? now);

@@ -161,8 +161,8 @@ export interface EndpointSharedState extends StoredFindings {
   changes: readonly StateChange[];
   /** What the last snapshot led to here. */
   adopted: AdoptedState | undefined;
-  /** The token of the last trial that was granted to this process, and whether it still runs. */
-  granted: { readonly token: number; isRunning: boolean } | undefined;
+  /** The token of the last trial that was granted to this process, and whether it still runs, or has to be repeated with a call's credentials. */
+  granted: { readonly token: number; isRunning: boolean; needsCaller?: boolean } | undefined;
   /** When the attempts that have failed in a row began. */
   failingSince: number;
   /** The result of a claimed trial, until the store has received it. */

@@ -8,7 +8,7 @@
 import { backgroundTimer } from "../async/background.ts";
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { noteProposal } from "./decisions.ts";
-import { grantedTrials, runTrials } from "./half-open-trial.ts";
+import { grantedTrials, repeatTrial, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, isProber, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
 import {
@@ -77,6 +77,8 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     const endpoint = client.endpoints.get(id);
     if (ok && !endpoint?.member.said && hasDoubtedRole(client)) hurry();
     if (!ok || !endpoint || endpoint.shared.granted?.isRunning) return;
+    const trial = repeatTrial(client, sharedState, endpoint);
+    if (trial) return client.scope.keep(trial.then(hurry));
     if (
       endpoint.shared.suspicion ||
       endpoint.probes.answeredAt < (endpoint.shared.downSince ?? -Infinity)

@@ -114,6 +114,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     dialect: "postgres",
     transport: "http",
     ...prerenderGate(),
+    mayNeedCaller: secrets === undefined || target.fetch !== undefined,
     // The declared type stays `true`, because programs may depend on it.
     transactions: target.hasSessions as true,
     places: true,

@@ -134,6 +134,7 @@ function connectorTo(
     dialect: "mysql",
     transport: "http",
     ...prerenderGate(),
+    mayNeedCaller: target.fetch !== undefined,
     transactions: true,
     valueOptions: () => ({
       cast: valueOption(target.cast ?? castValue),

@@ -52,6 +52,7 @@ export function connectorOver(target: PostgresJsTarget): Connector {
         target.url?.includes("?") ? undefined : { ...target.options.connection },
       ),
     ignoredOptions: ignoredPartsOf(target.options.transform),
+    mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
     serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),

@@ -102,6 +102,8 @@ export function connectorTo(
     ignoredOptions: ignoredPartsOf(target.givenValues?.transform),
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
+    mayNeedCaller: target.mayNeedCaller ??
+      [target.user, target.password, target.credentials].some((one) => typeof one === "function"),
     maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,

@@ -72,6 +72,7 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     dialect: target.dialect,
     transport: "http",
     ...prerenderGate(),
+    mayNeedCaller: target.fetch !== undefined,
     transactions: false,
     batches: true,
     valueOptions: () =>

@@ -24,6 +24,9 @@ import { isWriteVerb } from "../../statement/keywords.ts";
 import { describeServer } from "../../health/server-description.ts";
 import { endedEarly, failUnsent } from "./await-facts.ts";
 import { requestAsCaller, requestCheck } from "../../health/probes/requests.ts";
+import { awaitsCaller, checkAsCaller } from "../../health/probes/caller-check.ts";
+import type { NoEndpoint } from "../../routing/select-endpoint.ts";
+import { endpointsOf } from "../../topology/find-endpoints.ts";
 import { endRoleDoubt } from "../../topology/role-check.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
@@ -156,16 +159,23 @@ export function confirmByWrite(endpoint: HealthEndpoint, operation: Operation): 
 }
 
 /**
- * Where each call brings its own credentials, a role may be unknown only because another caller had no valid ones. The call
- * then asks itself, once. `undefined`: there is nothing to ask.
+ * Where each call brings its own credentials, a role may be unknown, or a circuit still open, only because a health check or
+ * another caller had no valid ones. The call then asks itself, once. `undefined`: there is nothing to ask.
  */
-export function askAsCaller(operation: Operation): MissingFacts | undefined {
+export function askAsCaller(operation: Operation, nowhere: NoEndpoint): MissingFacts | undefined {
   const { scope, scope: { client }, now } = operation;
   const unknown = [...client.endpoints.values()].filter((endpoint) =>
     endpoint.lacksCredentials && endpoint.member.role === "unknown"
   );
-  if (unknown.length === 0 || operation.hasAskedRoles) return undefined;
+  const out = nowhere.because === "circuits" && nowhere.retryAfterMs !== undefined
+    ? endpointsOf(client, nowhere.members)
+    : [];
+  const unchecked = out.filter((endpoint) => awaitsCaller(client, endpoint));
+  if (unknown.length + unchecked.length === 0 || operation.hasAskedRoles) return undefined;
   operation.hasAskedRoles = true;
-  const request = (): Promise<void> => requestAsCaller(scope, unknown);
+  const request = (): Promise<unknown> =>
+    unknown.length > 0
+      ? requestAsCaller(scope, unknown)
+      : Promise.all(unchecked.map((endpoint) => checkAsCaller(scope, endpoint)));
   return { lacks: "role", limitMs: remainingMs(operation, now), request };
 }

@@ -55,7 +55,8 @@ function withoutEndpoint(
   if (nowhere.because === "nobody" && withdrawPresumption(client)) {
     return selectServer(client, operation, "role");
   }
-  const missing = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
+  const missing = askAsCaller(operation, nowhere) ??
+    client.hooks.nowhere(client, operation, nowhere);
   if (missing) return missing;
   throw client.closed ? closedUnderway(operation) : noEndpointError(client, operation, nowhere);
 }

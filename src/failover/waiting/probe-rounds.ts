@@ -6,6 +6,8 @@
  * @module
  */
 
+import { backgroundTimer } from "../../async/background.ts";
+import { isLoginError } from "../../health/unavailable-reason.ts";
 import { isToBeAsked, storeToAsk } from "./ask-store-for-primary.ts";
 import { mayInvestigate } from "../failover-preconditions.ts";
 import { overtakeProbe, probeOnNewSession } from "./new-session-probe.ts";
@@ -33,7 +35,12 @@ import { answeredAt } from "../../topology/last-answer.ts";
 import { describeNow } from "../../health/server-description.ts";
 import { requestCheck } from "../../health/probes/requests.ts";
 import { isProbeUnderWay } from "../../health/probes/cross-request-probe.ts";
-import { takeRequestedProbes, unansweredCheckAt } from "../../health/probes/monitor.ts";
+import { mayHaveNoCaller } from "../../health/probes/probe-connection.ts";
+import {
+  checkWithoutCallerAt,
+  takeRequestedProbes,
+  unansweredCheckAt,
+} from "../../health/probes/monitor.ts";
 
 /** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
 const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: SLOW_ROUND_MS };
@@ -120,16 +127,32 @@ function scheduleSoon(client: FailoverClient): void {
 function schedule(client: FailoverClient, delayMs: number): void {
   const { waitQueue, runtime } = client;
   waitQueue.nextRoundTimer?.cancel();
-  waitQueue.nextRoundTimer = runtime.clock.background(delayMs, () => nextRound(client));
+  waitQueue.nextRoundTimer = backgroundTimer(runtime, delayMs, () => nextRound(client));
 }
 
 function nextRound(client: FailoverClient): void {
   const now = client.runtime.clock.now();
   client.waitQueue.nextRoundTimer = undefined;
   if (client.over) return;
-  round(client.scope, now);
+  const caller = callerOfRound(client);
+  // A promise may refer to the request in which it was made.
+  if (!caller) client.waitQueue.overtaking.lastSeen = undefined;
+  if (caller?.inContext) caller.inContext(() => round(caller.operation.scope, now));
+  else round(client.scope, now);
   const paceMs = nextInMs(client, now);
   if (paceMs !== undefined) schedule(client, paceMs);
+}
+
+/** The waiting call with whose credentials a round logs in: the first, and after a failed login the next one. */
+function callerOfRound({ waitQueue, endpoints }: FailoverClient): WaitingCall | undefined {
+  const { forPrimary, others } = waitQueue;
+  const count = forPrimary.size + others.size;
+  const isRefused = [...endpoints.values()].some(({ lastError }) => isLoginError(lastError));
+  waitQueue.refusedCallers = count === 0
+    ? 0
+    : (waitQueue.refusedCallers + Number(isRefused)) % count;
+  const place = waitQueue.refusedCallers;
+  return place < forPrimary.size ? forPrimary.at(place) : others.at(place - forPrimary.size);
 }
 
 /** The pause before the next round; `undefined`: there is none. */
@@ -200,6 +223,7 @@ function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number)
   const { waitQueue, runtime } = scope.client;
   // A request's logins have their own backoff (`rules/subrequests.ts`).
   if (!scope.isRequest && now < unansweredCheckAt(scope.client, endpoint)) return false;
+  if (mayHaveNoCaller(scope) && now < checkWithoutCallerAt(scope.client, endpoint)) return false;
   // Neon limits the attempts to wake a compute (`proxy/src/control_plane/errors.rs`).
   const isPaced = endpoint.lastError?.kind === "overloaded" || isWaking(endpoint);
   if (!isPaced || scope.poolOf(endpoint).hasIdle) return true;

@@ -60,6 +60,13 @@ export function watchDoubts(client: HealthClient): void {
   client.bus.on("circuit", doubt);
   client.bus.on("role", doubt);
   client.bus.on("health", doubt);
+  client.bus.on("probe", ({ endpoint: id }) => {
+    const endpoint = client.endpoints.get(id);
+    if (!endpoint || !client.monitor.awaitingCaller.delete(endpoint)) return;
+    // The checks that bring it back need the connection that a call has just opened.
+    const isInDoubt = endpoint.health.state !== "alive" || endpoint.circuit.phase !== "closed";
+    if (isInDoubt && endpoint.pool.keeps && !endpoint.lastError) requestProbe(client, endpoint);
+  });
 }
 
 /** Starts the checks at intervals, if the platform allows work between requests. */
@@ -220,6 +227,12 @@ export function unansweredCheckAt({ usage }: HealthClient, endpoint: HealthEndpo
   return checkedAt + unansweredPauseMs(checkedAt - usage.startedAt);
 }
 
+/** After a check that needed a call's credentials, no timer logs in before this time. */
+export function checkWithoutCallerAt({ monitor }: HealthClient, endpoint: HealthEndpoint): number {
+  const retryAt = monitor.awaitingCaller.get(endpoint);
+  return retryAt === undefined || endpoint.pool.hasIdle ? -Infinity : retryAt;
+}
+
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
   if (endpoint.member.draining) return Infinity;
   if (isRoleCheckDue(client, endpoint, now)) return -Infinity;
@@ -241,6 +254,7 @@ function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number
   const notBefore = Math.max(
     monitor.notBefore,
     firstCheckAt(client, endpoint),
+    checkWithoutCallerAt(client, endpoint),
     client.runtime.background ? unansweredCheckAt(client, endpoint) : -Infinity,
   );
   return Math.max(
@@ -396,7 +410,7 @@ function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: num
   if (health.state !== "alive") return;
   if (isQuiet(client)) pool.shrink();
   if (!background || !isMonitored(client, endpoint)) return;
-  pool.warm(isInUse(client, endpoint));
+  pool.warm(isInUse(client, endpoint) && !client.monitor.awaitingCaller.has(endpoint));
   const lease = pool.takeIdle("probe");
   if (!lease) return;
   // The process may have been frozen before it read the answer.

@@ -7,13 +7,14 @@
  * @module
  */
 
-import { inBackground } from "../../async/background.ts";
+import { outsideRender } from "../../async/background.ts";
 import { probed } from "../rules/load.ts";
-import { isAboutServer } from "../../outcomes/about-server.ts";
+import { isAboutServer, mayLackCaller } from "../../outcomes/about-server.ts";
 import { isOtherRequestIo } from "../../outcomes/other-request-io.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import { redact } from "../../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
+import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import type { OutcomeKind } from "../../model/outcome.ts";
 import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
@@ -68,7 +69,7 @@ export interface ProbeRun {
  * rejects.
  */
 export function probeConnection(run: ProbeRun): Promise<ProbeResult> {
-  return isForCall(run) ? ask(run) : inBackground(run.scope.runtime, () => ask(run));
+  return isForCall(run) ? ask(run) : outsideRender(run.scope.runtime, () => ask(run));
 }
 
 /** Whether a call may wait for the answer. */
@@ -80,6 +81,11 @@ function isUrgent({ endpoint, how }: ProbeRun): boolean {
 /** Whether it may need its caller's credentials. The client's own scope is that of the background tasks. */
 function isForCall(run: ProbeRun): boolean {
   return isUrgent(run) && run.scope !== run.scope.client.scope;
+}
+
+/** Whether the probes of this scope may run outside every request, as those of the client's timers do. */
+export function mayHaveNoCaller(scope: HealthScope): boolean {
+  return scope.runtime.background && scope === scope.client.scope;
 }
 
 async function ask(run: ProbeRun): Promise<ProbeResult> {
@@ -114,7 +120,13 @@ async function ask(run: ProbeRun): Promise<ProbeResult> {
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
     const open = await askInUse(run, bound, failure, kind === "overloaded");
-    return open ?? recordFailedProbe(run, failure, kind);
+    if (open) return open;
+    if (!mayHaveNoCaller(scope) || !mayLackCaller(failure, endpoint.connector)) {
+      return recordFailedProbe(run, failure, kind);
+    }
+    const pauseMs = client.settings.probe.intervalMs || PROBE_NUMBERS.intervalMs;
+    client.monitor.awaitingCaller.set(endpoint, bound.clock.now() + pauseMs);
+    return NEEDS_CALLER;
   }
 }
 
@@ -283,6 +295,9 @@ async function askOver(
 
 /** The endpoint was not asked, and its state stays as it was. */
 export const NO_NEWS: ProbeResult = { alive: true, wasNotAsked: true };
+
+/** As `NO_NEWS`, because the probe had no credentials. Those of a call may work. */
+export const NEEDS_CALLER: ProbeResult = { alive: true, wasNotAsked: true };
 
 async function runChecks(
   run: ProbeRun,

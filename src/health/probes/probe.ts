@@ -21,6 +21,8 @@ import type { Timer } from "../../ports/runtime.ts";
 import { afterAwake } from "../../time/awake.ts";
 import {
   type EarlierAnswer,
+  mayHaveNoCaller,
+  NEEDS_CALLER,
   NO_NEWS,
   probeConnection,
   type ProbeDepth,
@@ -69,13 +71,15 @@ export function probe(
   const { probes } = scope.pending;
   const underway = probes.get(endpoint);
   if (underway) {
-    return joinOrRepeat(scope.heartbeat, underway, () => {
+    const joined = joinOrRepeat(scope.heartbeat, underway, () => {
       const current = probes.get(endpoint);
       if (current && current !== underway) return current;
       probes.delete(endpoint);
       endpoint.sharedProbe.since = undefined;
       return probe(scope, endpoint);
     });
+    if (endpoint.connector.mayNeedCaller !== true || mayHaveNoCaller(scope)) return joined;
+    return joined.then((found) => found === NEEDS_CALLER ? probe(scope, endpoint, how) : found);
   }
   if (scope.client.suspension?.stopsProbes) return Promise.resolve(NO_NEWS);
   const probing = scope.isRequest
@@ -116,7 +120,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   noteStage(client, endpoint, "asking");
   const asked = await probeConnection(run);
   doubt?.cancel();
-  if (scope.over || isRemoved(client, endpoint)) return asked;
+  if (asked === NEEDS_CALLER || scope.over || isRemoved(client, endpoint)) return asked;
   const found = correctedByCalls(endpoint, asked, startedAt);
   const failed = failedCheck(found);
   client.bus.emit({

@@ -5,7 +5,9 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Failure, scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import { vercelInvocation } from "../../../adapters/shared/runtimes/serverless.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
-import { type AlertRule, type Connector, createHoldfast } from "../../../mod.ts";
+import { toConsole } from "../../../adapters/telemetry/alerts/console.ts";
+import { type AlertRule, type Connector, createHoldfast, type Holdfast } from "../../../mod.ts";
+import type { AlertSink } from "../../../src/ports/observer.ts";
 import { VercelInstance } from "../../support/vercel-instance.ts";
 
 const request = new AsyncLocalStorage<string>();
@@ -71,21 +73,22 @@ function everyKind(value: unknown): Record<string, unknown[]> {
   return Object.fromEntries(KINDS.map((kind) => [kind, [value]]));
 }
 
-test("the store, sinks and timers have no value of the request", async () => {
+test("the store and timers have no value of the request, and alerts have the first call's", async () => {
   expect(await seenByOwnWork((handler) => request.run("first", handler), () => request.getStore()))
-    .toEqual(everyKind(undefined));
+    .toEqual({ ...everyKind(undefined), sink: ["first"], alert: ["first"] });
 });
 
-test("on Vercel they keep its request context, and nothing else", async () => {
+test("on Vercel they also keep its request context", async () => {
   using vercel = new VercelInstance();
   const seen = await seenByOwnWork(
     (handler) => vercel.serve(() => request.run("first", handler)),
     () => `${vercelInvocation() ? "waitUntil" : "no waitUntil"}, ${request.getStore()}`,
   );
-  expect(seen).toEqual(everyKind("waitUntil, undefined"));
+  const first = ["waitUntil, first"];
+  expect(seen).toEqual({ ...everyKind("waitUntil, undefined"), sink: first, alert: first });
 });
 
-test("only a health check that a call waits for has the call's context", async () => {
+test("a health check that a call causes has the call's values, and says whether the call waits", async () => {
   const server = scripted({
     answer: () =>
       new Failure({ origin: "network", phase: "sent", message: "cut", connection: "broken" }),
@@ -114,10 +117,10 @@ test("only a health check that a call waits for has the call's context", async (
   await request.run("call", () => db.discover());
   await request.run("call", () => db.query("update t set n = 1")).catch(() => {});
   await expect.poll(() => [...seen].sort(), { timeout: 30_000 })
-    .toEqual(["awaited check: call", "check: undefined"]);
+    .toEqual(["awaited check: call", "check: call"]);
 });
 
-test("the heartbeat of a listener has no value of the request", async () => {
+test("the heartbeat of a listener has the values of its listen()", async () => {
   const server = scripted();
   const seen: unknown[] = [];
   const connect = server.connect.bind(server);
@@ -139,7 +142,40 @@ test("the heartbeat of a listener has no value of the request", async () => {
   await request.run("call", () => db.listen("jobs", () => {}));
   seen.length = 0;
   await expect.poll(() => seen.length, { timeout: 30_000 }).toBeGreaterThan(0);
-  expect(seen).not.toContain("call");
+  expect(new Set(seen)).toEqual(new Set(["call"]));
+});
+
+describe("an alert sink", () => {
+  const render = new AsyncLocalStorage<object>();
+  const inRender = <T>(name: string, handler: () => T): T =>
+    request.run(name, () => render.run({}, handler));
+
+  function open(deliver: AlertSink): Holdfast {
+    onTestFinished(() => void vi.unstubAllGlobals());
+    vi.stubGlobal("fetch", { __nextGetStaticStore: () => render });
+    return createHoldfast({
+      endpoints: [{ id: "a", role: "primary", connector: scripted() }],
+      alerts: { rules: [ALWAYS], intervalMs: 100, deliver },
+    });
+  }
+
+  test("has the values of the first call while no request runs, but not its render", async () => {
+    const seen: unknown[] = [];
+    await using db = open(() => void seen.push([request.getStore(), render.getStore()]));
+    await inRender("first", () => db.query("select 1"));
+    await expect.poll(() => seen, { timeout: 30_000 }).toEqual([["first", undefined]]);
+  });
+
+  test("of holdfast's own keeps no request", async () => {
+    const seen: unknown[] = [];
+    const error = vi.spyOn(console, "error").mockImplementation(() => {});
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => [error, warn].forEach((spy) => spy.mockRestore()));
+    await using db = open(toConsole());
+    db.on("alert", () => seen.push(request.getStore()));
+    await inRender("first", () => db.query("select 1"));
+    await expect.poll(() => seen, { timeout: 30_000 }).toEqual([undefined]);
+  });
 });
 
 describe("outsideRequest()", () => {

@@ -326,6 +326,7 @@ function connectorOf(
       password.catch(onPasswordError);
       return { user: login.user, password: await password };
     },
+    mayNeedCaller: typeof resolved.password === "function",
     bindsChannel: config.enableChannelBinding ? "prefer" as const : false,
     prepare: true,
     scalesToZero,

@@ -170,6 +170,8 @@ export interface Target {
   readonly user: User | undefined;
   readonly password: Password | undefined;
   readonly credentials: CredentialsSource | undefined;
+  /** Set if `credentials` is not the application's own function: whether it calls one. */
+  readonly mayNeedCaller?: boolean;
   readonly address: Address;
   /** Further hosts to try, if `address` is unreachable or does not match `sessionType`. */
   readonly others: readonly Address[];
