@@ -10,7 +10,7 @@
 
 import type { AsyncLocal, InContext } from "../../../src/ports/runtime.ts";
 import { asyncLocalClass, builtinModule } from "./async-local.ts";
-import { outsideRender } from "./next-render.ts";
+import { outsideRender, renderStorage } from "./next-render.ts";
 import { vercelContext } from "./serverless.ts";
 
 interface AsyncHooks {
@@ -42,6 +42,34 @@ function contextWithOnly(kept: object | undefined): InContext {
   }
   return (work) =>
     resource.runInAsyncScope(() => storageOfKept ? storageOfKept.run(kept, work) : work());
+}
+
+/** Whether a value of the context is a render of React's server, whose cache answers a repeated GET under Next.js. */
+function isReactRender(value: unknown): boolean {
+  return typeof value === "object" && value !== null && "abortableTasks" in value;
+}
+
+/**
+ * `Runtime.outsideRender` where work outlives requests: on Node it also leaves React's render. React does not export its
+ * storage, so that is found by its value, in an `AsyncResource` as above.
+ */
+export function outsideAnyRender<T>(work: () => T): T {
+  const Resource = builtinModule<AsyncHooks>("node:async_hooks")?.AsyncResource;
+  if (Resource === undefined || renderStorage() === undefined) return outsideRender(work);
+  const resource = new Resource("holdfast");
+  let run = (): T => outsideRender(work);
+  for (const key of Object.getOwnPropertySymbols(resource)) {
+    if (key.description === "kResourceStore" && isReactRender(resource[key])) {
+      resource[key] = undefined;
+    }
+    if (key.description !== "context_frame") continue;
+    const frame = resource[key] as Partial<Map<AsyncLocal<unknown>, unknown>> | undefined;
+    frame?.forEach?.((value, storage) => {
+      const inner = run;
+      if (isReactRender(value)) run = () => storage.run(undefined, inner);
+    });
+  }
+  return resource.runInAsyncScope(run);
 }
 
 /** `Runtime.captureContext`. */

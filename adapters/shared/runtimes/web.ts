@@ -13,8 +13,7 @@ import { asyncLocal, asyncLocalFault } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { bodyIn } from "./body-context.ts";
 import { processInstances } from "./instances.ts";
-import { outsideRender } from "./next-render.ts";
-import { captureContext, outsideRequest } from "./outside-request.ts";
+import { captureContext, outsideAnyRender, outsideRequest } from "./outside-request.ts";
 import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
@@ -37,7 +36,7 @@ export const webRuntime: Runtime = {
   background: true,
   invocation: vercelInvocation,
   outsideRequest,
-  outsideRender,
+  outsideRender: outsideAnyRender,
   captureContext,
   mayPrerender,
   freezes: isLambda,

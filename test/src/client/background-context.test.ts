@@ -147,8 +147,12 @@ test("the heartbeat of a listener has the values of its listen()", async () => {
 
 describe("an alert sink", () => {
   const render = new AsyncLocalStorage<object>();
+  const react = new AsyncLocalStorage<object>();
   const inRender = <T>(name: string, handler: () => T): T =>
-    request.run(name, () => render.run({}, handler));
+    request.run(
+      name,
+      () => render.run({}, () => react.run({ abortableTasks: new Set() }, handler)),
+    );
 
   function open(deliver: AlertSink): Holdfast {
     onTestFinished(() => void vi.unstubAllGlobals());
@@ -161,7 +165,9 @@ describe("an alert sink", () => {
 
   test("has the values of the first call while no request runs, but not its render", async () => {
     const seen: unknown[] = [];
-    await using db = open(() => void seen.push([request.getStore(), render.getStore()]));
+    await using db = open(() =>
+      void seen.push([request.getStore(), render.getStore() ?? react.getStore()])
+    );
     await inRender("first", () => db.query("select 1"));
     await expect.poll(() => seen, { timeout: 30_000 }).toEqual([["first", undefined]]);
   });
