@@ -1,5 +1,10 @@
 import { expect, test } from "vitest";
-import { isBlockWhole } from "../../../src/statement/partial-commits.ts";
+import {
+  isAllOrNothing,
+  isBlockWhole,
+  isConcurrentDdl,
+} from "../../../src/statement/partial-commits.ts";
+import { createPlans, planFor } from "../../../src/statement/statement-cache.ts";
 
 test.each([
   "do $$ begin raise exception 'no commit'; end $$",
@@ -22,4 +27,24 @@ test.each([
   "insert into t values ('x')",
 ])("a statement is not treated as an atomic DO block: %s", (text) => {
   expect(isBlockWhole(text)).toBe(false);
+});
+
+test.each([
+  ["insert into t values (1); select 1 / 0", true],
+  ["begin; insert into t values (1); commit", true],
+  ["begin; insert into t values (1); commit; select 1 / 0", false],
+  ["insert into t values (1); /* a */ end; select 1 / 0", false],
+  ["begin; insert into t values (1); prepare transaction 'a'; select 1 / 0", false],
+])("the script %j is atomic: %s", (text, isAtomic) => {
+  const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
+  expect(isAllOrNothing(planFor(plans, text, "postgres"))).toBe(isAtomic);
+});
+
+test.each([
+  ["create index concurrently on t (n)", true],
+  ["alter table t detach partition p concurrently", true],
+  ['create index "concurrently" on t (n)', false],
+  ["refresh materialized view concurrently v", false],
+])("%j commits in steps: %s", (text, commits) => {
+  expect(isConcurrentDdl(text)).toBe(commits);
 });

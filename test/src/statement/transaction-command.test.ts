@@ -109,6 +109,7 @@ test.each([
   ["create /*!99999 temporary */ table t (a int)", true, true],
   ["lock /* a */ tables t write", true, true],
   ["unlock tables", true, true],
+  ["optimize table t", true, true],
   ["start /* a */ transaction", false, true],
   ["call pay()", false, true],
   ["set /*!40101 autocommit = 1 */", false, true],

@@ -55,6 +55,16 @@ describe("batch() on a connector that sends statements one by one", () => {
     expect(s.a.statements).toHaveLength(before);
   });
 
+  test("runs again after a lost COMMIT only if it is idempotent", async () => {
+    const s = soloStage();
+    fails(s.a, "commit", failure(), 1);
+    await s.clock.runUntil(s.db.batch([INSERT, INSERT], { idempotent: true }));
+    expect(s.a.statements.filter((text) => text === "commit")).toHaveLength(2);
+    fails(s.a, "commit", failure(), 1);
+    expect(await errorOf(s, s.db.batch([INSERT, INSERT]))).toMatchObject({ executed: "unknown" });
+    expect(s.a.statements.filter((text) => text === "commit")).toHaveLength(3);
+  });
+
   test("rolls back on an error, which has the index of the failed statement", async () => {
     const s = soloStage();
     fails(s.a, "select 2", sqlError("22012"));
