@@ -135,7 +135,7 @@ describe.skipIf(missing)(
           }] as const
         ) {
           const session = db.session({ readPreference: { ...REPORTS.readPreference, ...more } });
-          expect(await run(session), JSON.stringify(more)).toBe("reports staging");
+          expect(await run(session)).toBe("reports staging");
           expect((await session.transaction((tx) => tx.query(NAME), { readOnly: true })).rows)
             .toEqual(staging);
           expect(await Readable.from(session.stream(NAME)).toArray()).toEqual(staging);

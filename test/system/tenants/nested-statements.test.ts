@@ -254,7 +254,10 @@ describe.skipIf(missing)("the session of a statement", () => {
     const make = () => [lazySql(db)`insert into entry values ('once')`];
     const request = (id: string) => ({ settings: { "app.request_id": id } });
     const [ofRequest] = await db.withSession(make, request("r1"));
-    await expect(db.withSession(() => ofRequest, as("t1"))).rejects.toMatchObject(REFUSED);
+    const labelled = { role: "member", settings: { "app.request_id": "r2", "app.tenant": "t1" } };
+    for (const tenant of [as("t1"), labelled]) {
+      await expect(db.withSession(() => ofRequest, tenant)).rejects.toMatchObject(REFUSED);
+    }
     const [ofSession] = await db.withSession(make, {});
     await db.withSession(() => ofSession, as("t1"));
     expect((await db.query("delete from entry returning tenant")).rows).toEqual([{ tenant: "t1" }]);
