@@ -36,11 +36,17 @@ export const COMPARISON_MS: number = SILENCE_MS.lag + 2 * TRANSIT_MS;
 /** A replica that was current this shortly before its primary stopped has all there is: three checks by default. */
 const LAST_CHECK_MS = 30_000;
 
+/** How long a replica that was current may take for new WAL before its figure changes (our choice). */
+const CATCH_UP_MS = 3 * TRANSIT_MS;
+
+/** Who has been asked since a reading: the primary; the replica too; or both, for a caller that waits for the figure. */
+type Asked = "primary" | "both" | "bothForCaller";
+
 /** Records the lag, unless a server has to be asked first. Returns whether no reading is open any more. */
 export function settleLag(
   client: HealthClient,
   endpoint: HealthEndpoint,
-  asked?: "primary" | "both",
+  asked?: Asked,
 ): boolean {
   const { lagReading: reading, member: { load, role }, probes } = endpoint;
   if (!reading) return true;
@@ -133,7 +139,7 @@ function judge(
   client: HealthClient,
   endpoint: HealthEndpoint,
   reading: LagReading,
-  asked: "primary" | "both" | undefined,
+  asked: Asked | undefined,
 ): number | undefined | "open" {
   const { at, lagMs } = reading;
   const known = progressOf(client, endpoint, reading);
@@ -172,7 +178,7 @@ function compareWithSources(
   client: HealthClient,
   endpoint: HealthEndpoint,
   reading: LagReading,
-  asked: "primary" | "both" | undefined,
+  asked: Asked | undefined,
 ): number | undefined | "open" {
   const { at, lagMs, report: { receiving } } = reading;
   const known = progressOf(client, endpoint, reading);
@@ -182,7 +188,7 @@ function compareWithSources(
   known.lacks ??= sources.find((one) => isBehind(reading, one));
   const { lacks } = known;
   if (lacks) {
-    if (at - lacks.at < TRANSIT_MS && receiving !== false && asked !== "both") return "open";
+    if (receiving !== false && mayCatchUp(client, endpoint, lacks.at, asked)) return "open";
     const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
     return Math.max(0, Math.min(at, stoppedAt) - dataAt);
   }
@@ -192,7 +198,9 @@ function compareWithSources(
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
   if (isReplaying(reading) || (receiving && possiblePrimaries(client, endpoint).length === 0)) {
-    return asked !== "both" && needsSecondReading(known, reading) ? "open" : lagMs;
+    if ((lagMs ?? 0) <= TRANSIT_MS) return lagMs;
+    if (at - (known.doubtedAt ?? -Infinity) >= PRECISION_MS) known.doubtedAt = at;
+    return mayCatchUp(client, endpoint, known.doubtedAt ?? at, asked) ? "open" : lagMs;
   }
   if (stoppedAt - known.currentAt < LAST_CHECK_MS) return 0;
   return primaryScalesToZero(client, endpoint)
@@ -206,13 +214,20 @@ function atMostSince({ at, lagMs }: LagReading, currentAt: number): number | und
 }
 
 /**
- * Without a recent commit, the figure of a replica that is replaying goes back to the check before. A second reading shows
- * whether it needs only a moment for that WAL.
+ * Whether the replica is read again for the WAL that it has lacked `since`. Without a recent commit its figure would go back
+ * to the check before, although it may need only a moment.
  */
-function needsSecondReading(known: ReplicationProgress, { at, lagMs = 0 }: LagReading): boolean {
-  if (lagMs <= TRANSIT_MS) return false;
-  if (at - (known.doubtedAt ?? -Infinity) >= PRECISION_MS) known.doubtedAt = at;
-  return at - (known.doubtedAt ?? at) < TRANSIT_MS;
+function mayCatchUp(
+  { runtime }: HealthClient,
+  { lagReading, member: { load } }: HealthEndpoint,
+  since: number,
+  asked: Asked | undefined,
+): boolean {
+  if (asked === "bothForCaller") return false;
+  if (asked !== "both" && (lagReading?.at ?? Infinity) - since < TRANSIT_MS) return true;
+  // A request may end before further readings, and would then leave no figure.
+  return runtime.background && (load.lagMs ?? Infinity) <= PRECISION_MS &&
+    runtime.clock.now() - since < CATCH_UP_MS;
 }
 
 /** The last reports of the other servers of the replica's database. */

@@ -108,7 +108,7 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
       (!hasPeer || last === -Infinity);
     if (!isAwaited && now - last < renewalMs(criteria.intervalMs)) return;
     asked.add(endpoint);
-    const measuring = requestMeasurement(scope, endpoint, criteria, now).then(() =>
+    const measuring = requestMeasurement(scope, endpoint, criteria, now, isAwaited).then(() =>
       awaited.delete(endpoint)
     );
     scope.keep(measuring);

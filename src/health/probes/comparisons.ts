@@ -16,11 +16,15 @@ import { REJOIN_EXPECTED_MS } from "../../topology/rules/rejoin-status.ts";
 /** `probe` of `probe.ts`, which imports this file. */
 type Probe = (scope: HealthScope, endpoint: HealthEndpoint, depth?: "full") => Promise<unknown>;
 
-/** Settles an open reading: asks the primary, and the replica again if WAL may have been in transit. Never rejects. */
+/**
+ * Settles an open reading: asks the primary, and the replica again if WAL may have been in transit. That probe starts
+ * the next comparison if the reading stays open, which it does not for a caller that awaits it. Never rejects.
+ */
 export async function compareLag(
   scope: HealthScope,
   endpoint: HealthEndpoint,
   probe: Probe,
+  isAwaited = false,
 ): Promise<void> {
   const { client } = scope;
   if (settleLag(client, endpoint)) return;
@@ -33,7 +37,7 @@ export async function compareLag(
   await wait(scope, undefined, TRANSIT_MS);
   if (scope.over || !endpoint.lagReading) return;
   await probe(scope, endpoint, "full");
-  if (!scope.over) settleLag(client, endpoint, "both");
+  if (!scope.over) settleLag(client, endpoint, isAwaited ? "bothForCaller" : "both");
 }
 
 /**

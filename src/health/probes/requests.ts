@@ -58,22 +58,24 @@ export function requestMeasurement(
   endpoint: HealthEndpoint,
   terms: MeasurementTerms,
   now: number,
+  isAwaited: boolean,
 ): Promise<void> {
   endpoint.measurementAskedAt = now;
   endpoint.member.load.roundTripMs ??= Infinity;
-  return measure(scope, endpoint, terms);
+  return measure(scope, endpoint, terms, isAwaited);
 }
 
 /** Has a replica's lag measured, also where no health checks run at intervals. */
 export function requestLag(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
   endpoint.isLagWanted = true;
-  return measure(scope, endpoint, { maxLagMs: Infinity, score: false });
+  return measure(scope, endpoint, { maxLagMs: Infinity, score: false }, true);
 }
 
 async function measure(
   scope: HealthScope,
   endpoint: HealthEndpoint,
   { maxLagMs, lag, score }: MeasurementTerms,
+  isAwaited: boolean,
 ): Promise<void> {
   const isFull = score || lag === true || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
@@ -88,7 +90,7 @@ async function measure(
   const isWanted = score || found.report.role === "replica";
   if (!isFull || !isWanted) return;
   if (endpoint.measuredAt === before && !endpoint.lagReading) await probe(scope, endpoint, "full");
-  await compareLag(scope, endpoint, probe);
+  await compareLag(scope, endpoint, probe, isAwaited);
 }
 
 /** Has the endpoints checked with the caller's credentials. A probe under way has those of another caller. */

@@ -139,6 +139,27 @@ test("a figure of 0 is as old as the commit that it rests on", async () => {
 });
 
 test.each([true, false])(
+  "a replica that is 600 ms behind keeps the reads of a busy process (primary among the endpoints: %s)",
+  async (hasPrimary) => {
+    const replica = { network: { delayMs: 100, stalls: [] }, replay: { delayMs: 500, stalls: [] } };
+    await fc.assert(
+      fc.asyncProperty(anyClient, anyWrites, async (client, writes) => {
+        const later = writes.map((one) => ({ ...one, from: one.from + 1_000 }));
+        const reads = await play(
+          { ...client, intervalMs: 10_000, readEveryMs: 130, isLongLived: true },
+          later,
+          replica,
+          hasPrimary,
+        );
+        expect(reads.filter(({ servedBy }) => servedBy !== "b")).toEqual([]);
+      }),
+      { numRuns: seedCount(60) },
+    );
+  },
+  120_000,
+);
+
+test.each([true, false])(
   "a replica that keeps up serves every read (primary among the endpoints: %s)",
   async (hasPrimary) => {
     const anyStream = fc.record({ delayMs: fc.nat(120), stalls: fc.constant([]) });
