@@ -5,9 +5,9 @@
  */
 
 import { UsageError } from "../errors.ts";
-import type { ReadPreference } from "../model/read-preference.ts";
 import { isBarred } from "../model/role-event.ts";
-import { route } from "../routing/rules/route.ts";
+import { isReadByTag } from "../model/topology.ts";
+import { isNamed } from "../routing/rules/route.ts";
 import {
   abortedWith,
   cannotHold,
@@ -28,16 +28,6 @@ export function refuseWithoutSessions({ endpoints }: SessionClient): void {
     name ??= connector.name;
   }
   if (endpoints.size > 0) throw new UsageError(cannotHold(name));
-}
-
-/** Whether the read preference names this replica of another database by a tag. */
-function isNamed(
-  { topology, settings }: SessionClient,
-  { member }: HealthEndpoint,
-  preference: ReadPreference = settings.readPreference,
-): boolean {
-  const need = { work: "read", preference: { ...preference, maxLagMs: undefined } } as const;
-  return route(topology.members, need).flat().some((m) => m.endpoint === member.endpoint);
 }
 
 /**
@@ -65,9 +55,10 @@ export function watchLimits(
   const stopListening = runtime.persistentIO
     ? bus.on("role", ({ endpoint: id, to }) => {
       if (id !== endpoint.id) return;
-      const isOver = onPrimary
-        ? isBarred(to) || to === "replica"
-        : isBarred(to) && !isNamed(scope.client, endpoint, preference);
+      const { topology, settings } = scope.client, { member } = endpoint;
+      const readsOn = !onPrimary && isReadByTag(member) &&
+        isNamed(topology.members, member, preference ?? settings.readPreference);
+      const isOver = (isBarred(to) && !readsOn) || (onPrimary && to === "replica");
       if (isOver) end(noLongerPrimary(endpoint), onPrimary);
     })
     : undefined;

@@ -98,6 +98,22 @@ function tiersOfMode(members: readonly Member[], preference: ReadPreference): re
   return tiers;
 }
 
+/** Whether the preference names the member by a tag, so that it serves the read even if it has another database. */
+export function isNamed(
+  members: readonly Member[],
+  member: Member,
+  preference: ReadPreference,
+): boolean {
+  if (preference.mode === "primary") return false;
+  const others = members.filter((m) => m.endpoint.id !== member.endpoint.id && !m.isOtherDatabase);
+  return preference.tags.some((set) => matchesNone(set, others) && hasTags(member, set));
+}
+
+/** Whether a tag set asks for something that none of the members has. */
+function matchesNone(set: Tags, members: readonly Member[]): boolean {
+  return Object.keys(set).length > 0 && !members.some((m) => hasTags(m, set));
+}
+
 function isReplica(member: Member): boolean {
   return member.role === "replica" || isReadByTag(member);
 }
@@ -115,10 +131,9 @@ function bySets(
   const tiers = byTags(own.filter(suits), sets);
   if (own.length === members.length || sets.length === 0) return tiers;
   const others = members.filter((m) => m.isOtherDatabase && suits(m));
-  return sets.map((set, at) => {
-    const isNamed = Object.keys(set).length > 0 && !own.some((m) => hasTags(m, set));
-    return isNamed ? others.filter((m) => hasTags(m, set)) : tiers[at] ?? [];
-  });
+  return sets.map((set, at) =>
+    matchesNone(set, own) ? others.filter((m) => hasTags(m, set)) : tiers[at] ?? []
+  );
 }
 
 /** Whether its last measured lag is within `maxLagMs`. */

@@ -152,6 +152,22 @@ describe.skipIf(missing)(
         expect(await run(db.session(REPORTS), WRITE)).toBe("main shop");
       });
 
+      test.each([true, false])(
+        "serves a session that has written (new client: %s)",
+        async (isNew) => {
+          await using writer = open();
+          await rolesWithForeign(writer);
+          const first = writer.session();
+          await first.query(WRITE);
+          const bookmark = await first.bookmark();
+          await using db = open();
+          const session = (isNew ? db : writer).session({ bookmark });
+          const { rows } = await session.query(NAME, [], REPORTS);
+          expect(rows).toEqual([{ name: "staging" }]);
+          expect(await run(session)).toBe("main shop");
+        },
+      );
+
       test("serves the new clients of a store", async () => {
         const store = memoryStore();
         await until(async () => {
