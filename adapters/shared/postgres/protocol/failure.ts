@@ -76,7 +76,7 @@ export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
 export const UNKNOWN_AUTHORITY: RegExp = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
 const TRUST =
   "Give its authority's certificate (sslrootcert=… in the URL, or tls: { ca }), or encrypt without " +
-  "checking the certificate: sslmode=require";
+  "channel binding and without checking the certificate: sslmode=require";
 
 /** An error of a socket, of a name lookup or of TLS. */
 export function socketFailure(error: unknown, phase: FailurePhase = "connecting"): Failure {
