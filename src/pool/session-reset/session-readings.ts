@@ -23,6 +23,8 @@ const MAX_UNRESTORED = 32;
 export const FIRST_READINGS = 10;
 /** With so many first statements that were followed by a reset, every caller gets a reading (our choice). */
 const MAX_OPENINGS = 16;
+/** After so many other baselines in a row, the `connect_query` has changed or differs by session (our choice). */
+const MAX_DOUBTS = 8;
 
 /** Returns the process, the settings, their hash, the hash of the baseline, and whether the role may use PL/pgSQL. */
 function readingText(storesHash: boolean): string {
@@ -55,6 +57,8 @@ export class SessionReadings {
   isSupported = true;
   /** The last settings that were a session's baseline. The sessions of a pooler usually have the same. */
   usual: HashedSettings | undefined;
+  /** How many readings in a row have shown another baseline than the usual one. It stays at its limit. */
+  #doubts = 0;
   #count = 0;
   /** The `opening` of the callers that needed a reset later. */
   readonly #openings = new Set<string>();
@@ -171,11 +175,21 @@ export class SessionReadings {
     reading.found = settings === undefined ? undefined : { processId, settings };
   }
 
-  /** The settings that have the session's `storedHash`. A session without one is taken as it is. */
+  /**
+   * The settings that have the session's `storedHash`. A new session may have been changed before anyone read it, so a
+   * baseline that is not the usual one is not believed at once.
+   */
   #baseline(present: HashedSettings, storedHash: string): string | undefined {
-    if (storedHash === "" || storedHash === present.hash) this.usual = present;
-    else if (storedHash !== this.usual?.hash) return undefined;
-    return this.usual.settings;
+    const hash = storedHash || present.hash, mayDoubt = this.#doubts < MAX_DOUBTS;
+    if (hash === this.usual?.hash) {
+      if (mayDoubt) this.#doubts = 0;
+    } else if (hash !== present.hash) return undefined;
+    else if (this.usual && mayDoubt) {
+      this.#doubts++;
+      return undefined;
+    }
+    if (hash === present.hash) this.usual = present;
+    return this.usual?.settings;
   }
 
   #byProcess(readings: readonly Reading[]): Map<number, string> {

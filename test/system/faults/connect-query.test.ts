@@ -218,6 +218,13 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       return db;
     }
 
+    /** PgBouncer ends the session of a client that leaves in a transaction. */
+    async function replaceSession({ host, port, user, password, database }: pg.Client) {
+      const client = await new pg.Client({ host, port, user, password, database }).connect();
+      await client.query("begin");
+      await client.end();
+    }
+
     const orders = ["enter", "leave"].flatMap((change) =>
       [false, true].flatMap((isWarm) =>
         ["first", "second"].map((earlier) => ({ change, isWarm, earlier }))
@@ -255,6 +262,27 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       },
     );
 
+    test("a client that knows the baseline does not believe a new session that was changed at once", async () => {
+      const { db, other, found } = await start({ connector });
+      await db.reserve((one) => one.query("select tax()"));
+      await replaceSession(other);
+      await other.query("select enter()");
+      await db.reserve((one) => one.query("select public.tax()"));
+      expect((await other.query(STATE)).rows).toEqual(found);
+    });
+
+    test("a client follows a connect_query that gives each session other settings", async () => {
+      const connectQuery = "select set_config($$work_mem$$, (pg_backend_pid() + 100)::text, false)";
+      const { db, other } = await start({ connector, connectQuery });
+      const use = () => db.reserve((one) => one.query("select enter()"));
+      await use();
+      await replaceSession(other);
+      for (let round = 0; round < 10; round++) await use();
+      const { rows } = await other.query(`${STATE}, pg_backend_pid()`);
+      await use();
+      expect((await other.query(`${STATE}, pg_backend_pid()`)).rows).toEqual(rows);
+    });
+
     test("clients with other names and time zones keep theirs, and the session", async () => {
       const { db, url, other } = await start({ connector });
       const { rows: session } = await other.query(PID);
@@ -273,8 +301,10 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
 
     test("a busy pooler's session has its settings in the end", async () => {
       const { url, other, found } = await start();
-      await Promise.all(["enter", "tax", "enter", "tax"].map(async (name) => {
-        const db = another(url);
+      const clients = Array.from({ length: 4 }, () => another(url));
+      for (const db of clients) await db.reserve((one) => one.query("select tax()"));
+      await Promise.all(clients.map(async (db, place) => {
+        const name = place % 2 === 0 ? "enter" : "tax";
         for (let round = 0; round < 10; round++) await inKysely(db, `select public.${name}()`);
         await released(db);
       }));
@@ -323,8 +353,11 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     }));
     await released(db);
     for (let session = 0; session < 3; session++) {
-      await inKysely(db, "select tax()");
-      await released(db);
+      // A reset may end its session, after which the pooler lends one that no reset has reached yet.
+      for (let left = 3 - session; left > 0; left--) {
+        await inKysely(db, "select tax()");
+        await released(db);
+      }
       // Its open transaction leaves the other sessions to the next round.
       const holder = await new pg.Client(url).connect();
       onTestFinished(() => holder.end());
