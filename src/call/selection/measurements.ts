@@ -108,8 +108,8 @@ function measureTiers(operation: Operation, wanted: Criteria): MissingFacts | un
       (!hasPeer || last === -Infinity);
     if (!isAwaited && now - last < renewalMs(criteria.intervalMs)) return;
     asked.add(endpoint);
-    const measuring = requestMeasurement(scope, endpoint, criteria, now, isAwaited).then(() =>
-      awaited.delete(endpoint)
+    const measuring = requestMeasurement(scope, endpoint, { ...criteria, isAwaited }, now).then(
+      () => awaited.delete(endpoint),
     );
     scope.keep(measuring);
     if (isAwaited) awaited.set(endpoint, measuring);

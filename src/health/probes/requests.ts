@@ -50,6 +50,8 @@ export interface MeasurementTerms {
   readonly maxLagMs: number | undefined;
   readonly lag?: boolean;
   readonly score: boolean;
+  /** Whether the caller waits for the result. */
+  readonly isAwaited: boolean;
 }
 
 /** Has the endpoint measured for a read that chooses by the result. Health checks keep their figures from now on. */
@@ -58,24 +60,22 @@ export function requestMeasurement(
   endpoint: HealthEndpoint,
   terms: MeasurementTerms,
   now: number,
-  isAwaited: boolean,
 ): Promise<void> {
   endpoint.measurementAskedAt = now;
   endpoint.member.load.roundTripMs ??= Infinity;
-  return measure(scope, endpoint, terms, isAwaited);
+  return measure(scope, endpoint, terms);
 }
 
 /** Has a replica's lag measured, also where no health checks run at intervals. */
 export function requestLag(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
   endpoint.isLagWanted = true;
-  return measure(scope, endpoint, { maxLagMs: Infinity, score: false }, true);
+  return measure(scope, endpoint, { maxLagMs: Infinity, score: false, isAwaited: true });
 }
 
 async function measure(
   scope: HealthScope,
   endpoint: HealthEndpoint,
-  { maxLagMs, lag, score }: MeasurementTerms,
-  isAwaited: boolean,
+  { maxLagMs, lag, score, isAwaited }: MeasurementTerms,
 ): Promise<void> {
   const isFull = score || lag === true || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
