@@ -10,30 +10,9 @@ import { messageOf } from "../../../../src/model/failure.ts";
 import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
+import { neonConfig } from "./config.ts";
 import { NeonDbError } from "./errors.ts";
 import type { HTTPQueryOptions, Provided } from "./types.ts";
-
-/** The settings of all requests. */
-export interface NeonConfig {
-  /** The URL of Neon's SQL API, or a function that makes it of the database's host. */
-  fetchEndpoint:
-    | string
-    | ((host: string, port: number | string, options?: { jwtAuth?: boolean }) => string);
-  /** Replaces the global `fetch`. */
-  // oxlint-disable-next-line typescript/no-explicit-any -- each runtime and library declares its own `fetch`
-  fetchFunction: any;
-  /** A function in this field gets the types of its parameters. It has no effect. */
-  wsProxy?: string | ((host: string, port: number | string) => string) | undefined;
-  /** The settings of WebSockets have no effect, because `neon()` opens none. */
-  [setting: string]: unknown;
-}
-
-/** The settings of all requests. They are not those of the `neonConfig` that Neon's driver exports. */
-export const neonConfig: NeonConfig = {
-  fetchEndpoint: (host, _port, { jwtAuth = false } = {}) =>
-    `https://${host.replace(/^[^.]+\./, jwtAuth ? "apiauth." : "api.")}/sql`,
-  fetchFunction: undefined,
-};
 
 type Options = HTTPQueryOptions<boolean, boolean>;
 

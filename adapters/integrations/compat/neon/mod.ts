@@ -14,7 +14,7 @@
 import { leftOut } from "../statements.ts";
 
 export type { PgErrorFields } from "../../../shared/query-builders/pg-fields.ts";
-export { type NeonConfig, neonConfig } from "./clients.ts";
+export { type NeonConfig, neonConfig } from "./config.ts";
 export { NeonDbError } from "./errors.ts";
 export { neon } from "./neon.ts";
 export { type ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.ts";
