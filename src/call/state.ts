@@ -39,6 +39,7 @@ import type { RunRequest } from "../pool/send.ts";
 import type { AbortListeners } from "../async/abort-listeners.ts";
 import type { WaitEnd } from "../async/wait.ts";
 import type { OptionError } from "../errors.ts";
+import type { Connector } from "../ports/connector.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings, ColumnSettings {
@@ -47,6 +48,8 @@ export interface CallSettings extends RoutingSettings, ColumnSettings {
   readonly execution: ExecutionStrategy;
   /** That of the first endpoint's connector, or `Infinity`. */
   readonly maxConnectWaitMs: number;
+  /** That of the first endpoint's connector. Only a client that a drop-in has made has one, and its user has no options of calls. */
+  readonly knownAddress: Connector["knownAddress"];
   /** When a hedged read sends its second attempt; `undefined`: reads are not hedged. */
   readonly hedge: HedgeStrategy | undefined;
 }

@@ -181,7 +181,7 @@ function errorOfKind(
         facts,
       );
     case "exhausted":
-      return new ExhaustedError(worded(exhaustedMessage(last)), facts);
+      return new ExhaustedError(worded(exhaustedMessage(operation, last)), facts);
     case "timeout":
       return new DeadlineError(
         worded(deadlineMessage(operation, last)),
@@ -210,18 +210,22 @@ function errorOfKind(
   return new UnavailableError(worded(text + wait + advice) + passedOver(client), facts);
 }
 
-function exhaustedMessage({ failure, earlier, message }: LastAttempt): string {
+function exhaustedMessage(
+  operation: Operation,
+  { failure, earlier, message }: LastAttempt,
+): string {
   const text = `${message.replace(/\.$/, "")}; the statement did not run`;
   const refusal = failure ?? earlier;
   if (refusal) return text + fullPoolAdvice(refusal);
-  return `${text}. Allow more connections (pool.max), or send less at once`;
+  const option = hasOptions(operation) ? " (pool.max)" : "";
+  return `${text}. Allow more connections${option}, or send less at once`;
 }
 
 function deadlineMessage(
   operation: Operation,
   { outcome, failure, message, where }: LastAttempt,
 ): string {
-  if (outcome.executed !== "no") return `${message} ${where}. ${MORE_TIME}`;
+  if (outcome.executed !== "no") return `${message} ${where}${moreTime(operation)}`;
   const timeoutMs = Math.round(operation.timeoutMs);
   const usage = failure ? "" : ` (${message})`;
   return `The deadline of ${timeoutMs} ms passed while the call waited for a connection ${where}${usage}`;
@@ -296,7 +300,8 @@ function nextTrial({ waitedMs }: Operation, retryAfterMs: number | undefined): s
 }
 
 /** What to do if a primary is needed, and every endpoint has the role of a replica. */
-function adviceFor(members: readonly Member[], { work, preference }: Operation): string {
+function adviceFor(members: readonly Member[], operation: Operation): string {
+  const { work, preference } = operation;
   const needsPrimary = work === "write" || preference.mode === "primary";
   if (!needsPrimary || members.some(({ role }) => role !== "replica")) return "";
   const reader = members.find(({ endpoint, said: lastReport }) =>
@@ -306,7 +311,9 @@ function adviceFor(members: readonly Member[], { work, preference }: Operation):
     return `. Endpoint "${reader.endpoint.id}" leads to a primary, but is declared readOnly: check the addresses`;
   }
   return `. Add the primary's address${
-    work === "read" ? ', or allow replicas with readPreference: "primaryPreferred"' : ""
+    work === "read" && hasOptions(operation)
+      ? ', or allow replicas with readPreference: "primaryPreferred"'
+      : ""
   }`;
 }
 
@@ -366,14 +373,16 @@ export function afterSent(operation: Operation, kind: OutcomeKind): string {
   const what = isCommit ? "transaction's COMMIT" : isWhole ? "batch" : "write";
   const whole = isWhole ? ", as a whole" : "";
   const sent = `after the ${what} was sent: it may or may not be committed${whole}`;
-  const more = kind === "timeout" ? `. ${MORE_TIME}` : "";
+  const more = kind === "timeout" ? moreTime(operation) : "";
   // With an idempotency key, `exactly-once/` finds the outcome and completes the message.
   if (operation.hasIdempotencyKey) return `${sent}${more}`;
   const row = isWhole ? "one of its rows" : "what it writes";
   const yet = kind === "timeout" ? " (it may still be running, and commit later)" : "";
   const twice = isWhole ? "" : "; idempotent: true is for writes that are safe to repeat";
-  return `${sent}. Ask the primary whether ${row} is there${yet}, and run it again only if not. With ` +
-    `exactlyOnce: true, or an idempotencyKey, holdfast finds out (docs/exactly-once.md)${twice}${more}`;
+  const check =
+    `${sent}. Ask the primary whether ${row} is there${yet}, and run it again only if not`;
+  if (!hasOptions(operation)) return check;
+  return `${check}. With exactlyOnce: true, or an idempotencyKey, holdfast finds out (docs/exactly-once.md)${twice}${more}`;
 }
 
 /** The same for a procedure or a script, which may have committed a part of its work before its error. */
@@ -382,5 +391,13 @@ export const HALF_DONE: string =
   "does not commit by itself is undone as a whole in transaction(async (tx) => { … })";
 
 /** Advice after a timeout. */
-export const MORE_TIME: string =
-  "timeoutMs allows a call more time, and bulk: true is for migrations and reports";
+function moreTime(operation: Operation): string {
+  return hasOptions(operation)
+    ? ". timeoutMs allows a call more time, and bulk: true is for migrations and reports"
+    : "";
+}
+
+/** Whether the caller can follow advice that names holdfast's options. That of a drop-in's own client cannot. */
+function hasOptions({ scope }: Operation): boolean {
+  return scope.client.settings.knownAddress === undefined;
+}

@@ -28,6 +28,12 @@ export interface Field {
   readonly origin?: ColumnOrigin;
   /** @internal For a column of dates: rewrites a raw text in the `DateStyle` ISO. */
   readonly isoText?: (text: string) => string;
+  /** @internal From holdfast's own driver: how it reads the column's texts, and for an array the type of the elements. */
+  readonly decoding?: () => {
+    readonly parse: ((text: string) => unknown) | undefined;
+    readonly element?: number | undefined;
+    readonly delimiter?: string | undefined;
+  };
   /** @internal For a raw column of `holdfast/scripted`: the value for which a text stands. */
   readonly scriptedValue?: (text: string) => unknown;
   /** @internal For MySQL's bigints, decimals and times, in rows as arrays: a row's text before the connector's `cast`. */
@@ -64,8 +70,8 @@ export interface ValueFormat {
   readonly name?: "json" | "typed";
   /** Replaces parameters before their types are known. */
   readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
-  /** A parameter's text for its type, or a domain's base type. `undefined` leaves it to the connector. */
-  readonly encode: (value: unknown, type: number) => string | undefined;
+  /** A parameter's text for its type. For a domain that is the base type, and `declared` its own. `undefined` leaves it to the connector. */
+  readonly encode: (value: unknown, type: number, declared?: number) => string | undefined;
   /** Restores in a decoded row what its values have lost of the database's texts. */
   readonly correct?: (row: Row, fields: readonly Field[], textAt: (i: number) => unknown) => Row;
 }

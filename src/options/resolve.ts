@@ -84,6 +84,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     balance: read(given["balance"], readBalance) ?? DEFAULT_BALANCING,
     execution,
     maxConnectWaitMs: endpoints[0]?.connector?.maxConnectWaitMs ?? Infinity,
+    knownAddress: endpoints[0]?.connector?.knownAddress,
     circuit,
     retryBudget: group("retryBudget"),
     isRetryBudgetGiven: given["retryBudget"] !== undefined,

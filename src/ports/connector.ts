@@ -490,7 +490,7 @@ export interface Connector {
   readonly serverAddress?: ServerAddress | undefined;
   /** @internal The provider fails over behind the address, so the endpoint is never promoted in place of another. */
   readonly hasFixedRole?: boolean;
-  /** @internal Whether another client of this process has had an answer from its address. */
+  /** @internal For a drop-in's own client: whether another client of this process has had an answer from its address. */
   readonly knownAddress?: { readonly hasAnswered: boolean };
   /** @internal Another driver's connect timeout, which also ends a call's wait for a server that gives no connection. */
   readonly maxConnectWaitMs?: number;

@@ -19,14 +19,17 @@ import { describeLongOutages } from "./needed-endpoints.ts";
 import { awaitStore, requestRecord } from "../../sharing/await-store.ts";
 
 /** Whether a database is known to be at the endpoint's address. */
-export function wasReached({ sharedState }: FailoverClient, endpoint: HealthEndpoint): boolean {
+export function wasReached(
+  { sharedState, settings }: FailoverClient,
+  endpoint: HealthEndpoint,
+): boolean {
   // A late replica has reported its position, although it has served no call.
   if (answeredAt(endpoint) > -Infinity || endpoint.positions.size > 0 || isReached(endpoint)) {
     return true;
   }
   // Neither a restart nor another client's answer shows that this client's password is right.
   if (isLoginError(lastErrorOf(endpoint))) return false;
-  return endpoint.hasReportedRestart || endpoint.connector.knownAddress?.hasAnswered === true ||
+  return endpoint.hasReportedRestart || settings.knownAddress?.hasAnswered === true ||
     (sharedState !== undefined && hasRecordedAnswer(sharedState, endpoint.id));
 }
 

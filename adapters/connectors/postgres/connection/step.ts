@@ -110,6 +110,12 @@ export class Step implements RowSource {
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
   }
 
+  /** Whether the user-defined types of its columns have to be looked up. With a format, raw rows may be decoded later. */
+  get needsColumnTypes(): boolean {
+    const { raw, values, transfer } = this.options;
+    return raw !== true || values !== undefined && transfer === undefined;
+  }
+
   get hasAnswered(): boolean {
     return this.#rows !== undefined || this.result !== undefined;
   }
@@ -191,8 +197,8 @@ export class Step implements RowSource {
     const { decoder } = this.source;
     if (!decoder) throw malformed();
     if (!this.#rows) {
-      const { raw, limit } = this.options;
-      this.#isDeferred = !raw && decoder.unknownTypes.length > 0;
+      const { limit } = this.options;
+      this.#isDeferred = this.needsColumnTypes && decoder.unknownTypes.length > 0;
       this.#filter = limit?.open(decoder.fields);
       // The limit is for a script's last result, the only one that is returned.
       if (limit && this.#previousRows) this.#previousRows.length = 0;

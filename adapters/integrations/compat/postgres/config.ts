@@ -5,6 +5,7 @@
  */
 
 import {
+  type BufferOptions,
   type Holdfast,
   OptionError,
   type OptionProblem,
@@ -21,6 +22,7 @@ import {
 import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
 import { readTransform, type Transform } from "../../../shared/postgres/types/transform.ts";
 import { sessionOf, toMs } from "../../../shared/query-builders/session.ts";
+import { type Converters, convertersOf } from "./converters.ts";
 import type { CustomTypes, Options, ParsedOptions, PostgresType } from "./types.ts";
 
 /** The arguments of `connect()`. */
@@ -28,9 +30,10 @@ export interface ClientConfig {
   readonly server: PostgresOptions & { readonly url: string };
   readonly pool: PoolOptions;
   readonly connectMs: number;
+  readonly buffer: BufferOptions | undefined;
 }
 
-export interface Config extends Transform {
+export interface Config extends Transform, Converters {
   /** The application's client, or how to make one. */
   readonly target: Holdfast | Session | ClientConfig;
   readonly options: Omit<Options, "host" | "port">;
@@ -84,6 +87,7 @@ export function readConfig(url: string | undefined, given: Options): Config {
     server: serverOf(options, parts),
     pool: poolOf(options),
     connectMs: secondsToMs(options.connect_timeout || Infinity),
+    buffer: options.buffer,
   };
   return configOf(target, options, problems);
 }
@@ -133,7 +137,16 @@ function configOf(
   const { to: toColumn = (name: string) => name } = {
     ...transform?.column as { to?: (name: string) => string },
   };
-  return { target, options, column, value, row, toColumn, customTypes };
+  return {
+    target,
+    options,
+    column,
+    value,
+    row,
+    toColumn,
+    customTypes,
+    ...convertersOf(options, customTypes),
+  };
 }
 
 function settingsOf(

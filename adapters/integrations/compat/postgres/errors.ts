@@ -43,7 +43,10 @@ export function toPostgresError(error: unknown): unknown {
   if (ofServer === undefined) {
     const code = error.code === "CLOSED" ? "CONNECTION_CLOSED" : error.networkCode;
     if (code === undefined) return error;
-    return Object.assign(new Error(error.message, { cause: error }), { code, errno: code });
+    return Object.assign(new Error(withOwnOptions(error.message), { cause: error }), {
+      code,
+      errno: code,
+    });
   }
   const { severity, code, message } = ofServer;
   const fields = Object.entries({
@@ -55,6 +58,11 @@ export function toPostgresError(error: unknown): unknown {
   })
     .flatMap(([name, value]) => value === undefined ? [] : [[NAMES[name] ?? name, value] as const]);
   return new PostgresError(Object.fromEntries(fields), { cause: error });
+}
+
+/** holdfast's driver gives advice with its option `tls`, which here is `ssl`. */
+function withOwnOptions(message: string): string {
+  return message.replace('tls: "disable"', "ssl: false").replace("tls: {", "ssl: {");
 }
 
 export function rethrow(error: unknown): never {

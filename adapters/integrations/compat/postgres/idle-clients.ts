@@ -96,12 +96,13 @@ export class Clients {
   }
 
   #connect(): Holdfast {
-    const { server, pool, connectMs } = this.#config;
+    const { server, pool, connectMs, buffer } = this.#config;
     const connector = Object.assign(postgres(server), {
       knownAddress: this.address,
       maxConnectWaitMs: connectMs,
     });
-    return connect(connector, { pool, execution: { timeout: { connectionMs: connectMs } } });
+    const execution = { timeout: { connectionMs: connectMs } };
+    return connect(connector, { pool, execution, ...buffer !== undefined && { buffer } });
   }
 
   #add(db: Holdfast): void {

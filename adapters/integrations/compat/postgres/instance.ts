@@ -12,6 +12,8 @@ import {
   type Transaction,
   UsageError,
 } from "../../../../mod.ts";
+import type { ClientState } from "../../../../src/client/client-state.ts";
+import { suspensionOf } from "../../../../src/client/suspension.ts";
 import { readEndTimeout } from "../../../../src/client/usage.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
@@ -24,6 +26,7 @@ import { Clients, poolsOf } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
 import type { Place } from "./query.ts";
 import type { Runner } from "./send.ts";
+import type { Sql } from "./types.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 
@@ -52,6 +55,9 @@ export class Instance implements Place {
   /** Rejects each running call. */
   readonly #running = new Set<(error: Error) => void>();
   readonly #subscriptions = new Set<Subscription>();
+  /** The client of its last call, which another tag may have taken since. */
+  #lastClient: ClientState | undefined;
+  #followsSuspension = false;
   #onIdle: (() => void) | undefined;
   #ending: Promise<void> | undefined;
 
@@ -103,7 +109,10 @@ export class Instance implements Place {
       if (this.#ending) throw refusal("CONNECTION_ENDED", "sql.end() was called");
       const run = async (): Promise<T> => {
         try {
-          const result = await work(caller ? sessionOf(caller) : this.#take()["~current"]());
+          const session = caller ? sessionOf(caller) : this.#take()["~current"]();
+          this.#lastClient = session["~parts"].client;
+          if (this.#followsSuspension) this.#noteCall(this.#lastClient);
+          const result = await work(session);
           if (this.#clients) this.#clients.address.hasAnswered = true;
           return result;
         } finally {
@@ -140,6 +149,29 @@ export class Instance implements Place {
         get: leftOut("state", "Use pg_stat_activity"),
       });
     });
+  }
+
+  /** `sql.stats` of postgres.js 4. */
+  get stats(): Record<keyof Sql["stats"], number> {
+    const pools = [...this.#lastClient?.endpoints.values() ?? []].map(({ pool }) => pool.permits);
+    const sum = (name: "idle" | "inUse" | "connecting" | "waiting"): number =>
+      pools.reduce((all, permits) => all + permits[name], 0);
+    const idle = sum("idle"), leased = sum("inUse"), opening = sum("connecting");
+    return { connections: idle + leased + opening, opening, idle, leased, waiting: sum("waiting") };
+  }
+
+  /** From now on its connections are closed before Vercel suspends the instance. Elsewhere that has no effect. */
+  followSuspension(): void {
+    this.#followsSuspension = true;
+  }
+
+  #noteCall(client: ClientState): void {
+    const suspension = suspensionOf(client), idleMs = secondsToMs(this.config.options.idle_timeout);
+    suspension?.attach(idleMs);
+    suspension?.noteCall();
+    // Without `idle_timeout` the program relies on keeping its session.
+    const one = idleMs > 0 ? this.#oneConnection() : undefined;
+    if (one) suspension?.onPause.add(one.releaseIfIdle);
   }
 
   async end(options?: { readonly timeout?: unknown }): Promise<void> {

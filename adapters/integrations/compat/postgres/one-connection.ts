@@ -9,6 +9,7 @@ import { type ReservedConnection, type Session, UsageError } from "../../../../m
 import { isPureRead } from "../../../../src/statement/classify.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
+import { SessionState } from "./session-state.ts";
 
 export function reserveOn(session: Session): Promise<ReservedConnection> {
   return session.reserve({ timeoutMs: timeoutOf(session), idleTimeoutMs: 0 });
@@ -25,8 +26,13 @@ export class OneConnection {
   /** How long an unused session is kept; 0: until its client is closed. */
   readonly #idleMs: number;
   #connection: ReservedConnection | undefined;
+  /** Whether a statement may have left something. From then on the connection is kept. */
   #hasState = false;
+  #state = new SessionState();
+  /** Whether the connection is kept between statements, outside a transaction. */
+  #isIdle = false;
   #isLost = false;
+  #running = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
   /** If the last turns are reads: the turn before them. Reads need not wait for each other. */
@@ -65,9 +71,14 @@ export class OneConnection {
     return this.#inTurn(false, () => this.#onConnection(session, work));
   }
 
-  noteStatement({ classification }: Plan): void {
-    this.#hasState ||= classification.leavesState;
+  noteStatement(plan: Plan): void {
+    this.#hasState ||= plan.classification.leavesState;
+    this.#state.note(plan);
   }
+
+  readonly releaseIfIdle = (): void => {
+    if (this.#isIdle) this.release();
+  };
 
   /** Ends the session. */
   release(): void {
@@ -75,7 +86,8 @@ export class OneConnection {
     if (this.#connection && !this.#hasState) releaseWithoutReset(this.#connection);
     else void this.#connection?.release();
     this.#connection = undefined;
-    this.#hasState = this.#isLost = false;
+    this.#hasState = this.#isIdle = this.#isLost = false;
+    this.#state = new SessionState();
   }
 
   #inTurn<T>(isRead: boolean, work: () => Promise<T>): Promise<T> {
@@ -86,24 +98,30 @@ export class OneConnection {
     return result;
   }
 
-  /** After a loss the next statement fails, so that nobody goes on unawares without the transaction, role or lock. */
+  /** After a loss of something that may be missed, the next statement fails, so that nobody goes on unawares without the transaction, role or lock. */
   async #onConnection<T>(
     session: Session,
     work: (connection: ReservedConnection) => Promise<T>,
   ): Promise<T> {
     const connection = this.#connection ?? await this.#reserve(session);
     clearTimeout(this.#timer);
+    this.#isIdle = false;
+    this.#running++;
     try {
       return await work(connection);
     } finally {
-      if (this.#connection === connection) {
-        this.#keepIfNeeded(connection.transactionState === "idle");
+      const isIdle = (): boolean => connection.transactionState === "idle";
+      if (this.#running === 1 && this.#hasState && this.#state.needsCheck && isIdle()) {
+        await this.#state.check(connection);
       }
+      this.#running--;
+      if (this.#connection === connection) this.#keepIfNeeded(isIdle());
     }
   }
 
   #keepIfNeeded(isIdle: boolean): void {
     clearTimeout(this.#timer);
+    this.#isIdle = isIdle && this.#running === 0;
     if (this.#isLost || isIdle && !this.#hasState) this.release();
     else if (isIdle && this.#idleMs > 0) {
       this.#timer = setTimeout(() => this.release(), this.#idleMs);
@@ -112,7 +130,11 @@ export class OneConnection {
 
   async #reserve(session: Session): Promise<ReservedConnection> {
     const connection = await reserveOn(session);
-    void connection.closed.then(() => this.#isLost ||= this.#connection === connection);
+    void connection.closed.then(() => {
+      if (this.#connection !== connection) return;
+      if (this.#isIdle && !this.#state.mayBeMissed) this.release();
+      else this.#isLost = true;
+    });
     return this.#connection = connection;
   }
 }

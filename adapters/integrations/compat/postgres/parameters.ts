@@ -6,8 +6,9 @@
  */
 
 import { isHoldfastError, UsageError } from "../../../../mod.ts";
+import { quietly } from "../../../../src/model/quietly.ts";
 import type { ValueFormat } from "../../../../src/model/result.ts";
-import { flawless } from "../../../../src/model/values/parameter-rule.ts";
+import { flawless, flawOf, LONE_SURROGATE } from "../../../../src/model/values/parameter-rule.ts";
 import { MAX_PARAMS } from "../../../../src/statement/tag/fragment.ts";
 import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/arrays.ts";
 import { BUILT_IN } from "../../../shared/postgres/types/codecs.ts";
@@ -17,13 +18,14 @@ import {
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
-  isJson,
   STRING_TYPES,
   TEXT,
+  TIMESTAMPTZ,
 } from "../../../shared/postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import { hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
 import type { Config } from "./config.ts";
+import { ownFor, serialized } from "./converters.ts";
 import { refusal } from "./errors.ts";
 import { NoStatement } from "./fragments.ts";
 
@@ -69,6 +71,8 @@ export class StatementValues implements ValueFormat {
   readonly values: readonly unknown[];
   #refusal: unknown;
   readonly #config: Config;
+  /** Those that the program has set, for any type. */
+  readonly #serializers: readonly Config["serializers"][number][];
 
   constructor(given: readonly unknown[], config: Config) {
     if (given.length > MAX_PARAMS) {
@@ -78,6 +82,7 @@ export class StatementValues implements ValueFormat {
       );
     }
     this.#config = config;
+    this.#serializers = [...new Set(Object.values(config.serializers))];
     this.values = [...given].map((one) => {
       const value = this.#withFallback(one instanceof Typed ? one.value : one);
       // `transform.undefined` does not apply to `sql.json(undefined)`.
@@ -85,21 +90,30 @@ export class StatementValues implements ValueFormat {
         throw undefinedValue();
       }
       if (one instanceof Typed) return new Typed(value, one.type, one.array);
-      // The driver would send it as a text before it knows the type.
-      return dependsOnType(value) ? new Typed(value, 0) : value;
+      // The program's serializer decides its zone, so the driver must neither convert it nor warn of it.
+      if (isDate(value) && ownFor(config.serializers, TIMESTAMPTZ)) {
+        return new Typed(value, TIMESTAMPTZ);
+      }
+      // The driver would send it as a text before it knows the type, or refuse it.
+      const isWrapped = dependsOnType(value) || this.#mayBeSerialized(value) ||
+        flawOf(value) === LONE_SURROGATE;
+      return isWrapped ? new Typed(value, 0) : value;
     });
   }
 
   /** Whether the driver might write a value in another way. Without a format it reads results faster. */
   get needsFormat(): boolean {
-    return this.values.some((value) =>
-      typeof value === "object" && value !== null && !isDate(value)
-    );
+    return this.#serializers.length > 0 ||
+      this.values.some((value) => typeof value === "object" && value !== null && !isDate(value));
   }
 
-  encode(given: unknown, type: number): string | undefined {
+  encode(given: unknown, type: number, declared: number = type): string | undefined {
+    const { serializers } = this.#config, value = unwrapped(given);
+    const serialize = ownFor(serializers, declared) ?? ownFor(serializers, type);
     try {
-      return this.#textOf(given, type);
+      return serialize && value !== null
+        ? serialized(serialize, value, type)
+        : this.#textOf(given, type);
     } catch (error) {
       throw this.#refusal = error;
     }
@@ -124,17 +138,25 @@ export class StatementValues implements ValueFormat {
   #arrayText(list: readonly unknown[], element: number): string | undefined {
     const items = list.flat(MAX_DIMENSIONS);
     if (items.includes(undefined)) throw undefinedValue();
-    const hasRule = element === BOOL || DATE_TYPES.includes(element);
+    const own = ownFor(this.#config.serializers, element);
+    const hasRule = own !== undefined || element === BOOL || DATE_TYPES.includes(element);
     const hasObjects = items.some((one) =>
       one instanceof Typed || STRING_TYPES.includes(element) && typeof one === "object"
     );
     if (!hasRule && !hasObjects) return undefined;
     const { serialize } = this.#config.customTypes.get(element) ?? {};
     const textOf = (value: unknown): string | null => {
+      if (own) return serialized(own, value, element);
       if (serialize) return String(serialize(value));
       return textFor(value, element) ?? (BUILT_IN.get(element)?.encode ?? parameterText)(value);
     };
     return writeArray(list, (one) => textOf(unwrapped(one)), delimiterOf(element));
+  }
+
+  /** Whether the text of a string or a number depends on which serializer its type has. With Drizzle's it does not. */
+  #mayBeSerialized(value: unknown): boolean {
+    return (typeof value === "string" || typeof value === "number") &&
+      this.#serializers.some((serialize) => serialize && quietly(() => serialize(value)) !== value);
   }
 
   /** Applies `transform.undefined`, also in a list. */
@@ -145,16 +167,6 @@ export class StatementValues implements ValueFormat {
       ? value.map((one) => this.#withFallback(one))
       : value;
   }
-}
-
-/** Without `fetch_types`, postgres.js knows no array types, and returns their texts. */
-export function arraysAsTexts({ customTypes }: Config): NonNullable<ValueFormat["correct"]> {
-  return (row, fields, textAt) => {
-    for (const [at, { type }] of fields.entries()) {
-      if (Array.isArray(row[at]) && !isJson(type) && !customTypes.has(type)) row[at] = textAt(at);
-    }
-    return row;
-  };
 }
 
 function dependsOnType(value: unknown): boolean {

@@ -180,7 +180,8 @@ class Query {
     const place = this.#place, { config } = place, { debug } = config.options;
     let statement: ReturnType<typeof read> | undefined, parameters: StatementValues | undefined;
     try {
-      const { text, params } = statement = read();
+      statement = read();
+      const text = statement.text.toWellFormed(), { params } = statement;
       const checked = parameters = new StatementValues(this.#parts.values ?? params, config);
       if (typeof debug === "function") {
         debug(0, text, checked.values.map(unwrapped), checked.values.map(typeHint));

@@ -9,14 +9,16 @@ import type { Field, Result as HoldfastResult } from "../../../../mod.ts";
 import { setColumn } from "../../../shared/postgres/types/set-column.ts";
 import { leftOut, rowCountOf } from "../statements.ts";
 import type { Config } from "./config.ts";
+import { parserOf, replacesParsers } from "./converters.ts";
 import type { Column, Row } from "./types.ts";
 
 /** The form of rows that a statement was asked for. */
 export type RowForm = "object" | "values" | "raw";
 
 /** Whether the driver has to return each row as a list. */
-export function needsLists({ column, value, row, options }: Config, form: RowForm): boolean {
-  return form !== "object" || !options.fetch_types || (column ?? value ?? row) !== undefined;
+export function needsLists(config: Config, form: RowForm): boolean {
+  const { column, value, row } = config;
+  return form !== "object" || (column ?? value ?? row) !== undefined || replacesParsers(config);
 }
 
 interface Summary {
@@ -61,13 +63,20 @@ export class Result extends Array<unknown> {
   }
 }
 
-export function columnsOf(fields: readonly Field[], { column }: Config): Column[] {
-  return fields.map(({ name, type, origin }) => ({
-    name: column ? column(name) : name,
-    type,
-    table: origin?.table ?? 0,
-    number: origin?.column ?? 0,
-  }));
+export function columnsOf(fields: readonly Field[], config: Config, form: RowForm): Column[] {
+  return fields.map((field) => {
+    const { name, type, origin } = field;
+    const column = {
+      name: config.column ? config.column(name) : name,
+      type,
+      table: origin?.table ?? 0,
+      number: origin?.column ?? 0,
+    };
+    // Drizzle 1.0 decodes raw rows with it.
+    return form === "raw"
+      ? Object.defineProperty(column, "parser", { value: parserOf(field, config) })
+      : column;
+  });
 }
 
 /** Applies the form and the option `transform` to the driver's rows. */
@@ -79,6 +88,7 @@ export function rowsOf(
 ): readonly unknown[] {
   if (!needsLists(config, form)) return rows;
   const { value: ofValue, row: ofRow } = config;
+  if (form === "values" && !ofValue && !ofRow) return rows;
   return (rows as unknown[][]).map((values) => {
     const row: Row = form === "object" ? {} : [];
     for (const [at, column] of columns.entries()) {
@@ -104,7 +114,7 @@ export function resultOf(
   for (const one of all) {
     const command = one.command || null, count = rowCountOf(one);
     const before = one.fields.length === 0 && one.rows.length === 0 ? results.pop() : undefined;
-    const columns = before?.columns ?? columnsOf(one.fields, config);
+    const columns = before?.columns ?? columnsOf(one.fields, config, form);
     const rows = before ?? rowsOf(one.rows, columns, config, form);
     results.push(Result.with(rows, { command, count: before?.count ?? count, columns }));
   }

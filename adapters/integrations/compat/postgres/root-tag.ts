@@ -4,6 +4,7 @@
  * @module
  */
 
+import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { leftOut } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { PostgresError, rethrow } from "./errors.ts";
@@ -12,13 +13,6 @@ import { CLOSE } from "./send.ts";
 import { tagOf } from "./tag.ts";
 import { begin, type Work } from "./transactions.ts";
 import type { Sql } from "./types.ts";
-
-const FOR_DRIZZLE = {
-  get: leftOut(
-    "options.parsers or options.serializers",
-    'For Drizzle, use drizzle(connect(url)) of "holdfast/drizzle"; else the option types',
-  ),
-};
 
 export function rootTag(config: Config): Sql {
   const instance = new Instance(config);
@@ -40,10 +34,7 @@ export function rootTag(config: Config): Sql {
       }).catch(rethrow),
     listen: (...given: Parameters<Instance["listen"]>) => instance.listen(...given).catch(rethrow),
     end: instance.end.bind(instance),
-    options: Object.defineProperties({ ...config.options }, {
-      parsers: FOR_DRIZZLE,
-      serializers: FOR_DRIZZLE,
-    }),
+    options: optionsOf(config),
     CLOSE,
     END: CLOSE,
     PostgresError,
@@ -56,5 +47,26 @@ export function rootTag(config: Config): Sql {
   };
   const sql = Object.assign(tagOf(instance), members);
   const get = leftOut("sql.parameters", "Use select current_setting(…)");
-  return Object.defineProperty(sql, "parameters", { get }) as never; // the types of rows are the caller's claim
+  // `attachDatabasePool(sql)` of `@vercel/functions` reads it, and does nothing else with the tag.
+  const stats = (): object => {
+    instance.followSuspension();
+    return instance.stats;
+  };
+  return Object.defineProperties(sql, { parameters: { get }, stats: { get: stats } }) as never; // the types of rows are the caller's claim
+}
+
+/** `sql.options`. Drizzle reads `transform` in this form, and Vercel knows postgres.js by `idle_timeout`. */
+function optionsOf(
+  { options, parsers, serializers, column, toColumn, value, row, target }: Config,
+): object {
+  const transform = {
+    undefined: options.transform?.undefined as unknown,
+    column: { from: column, to: toColumn },
+    value: { from: value },
+    row: { from: row },
+  };
+  const ofClient = "server" in target
+    ? {}
+    : { idle_timeout: sessionOf(target)["~parts"].client.settings.pool.idleTimeoutMs / 1000 };
+  return { ...options, ...ofClient, transform, parsers, serializers };
 }

@@ -17,7 +17,8 @@ import { statementTexts } from "../../../../src/statement/statements.ts";
 import { stream } from "../../../../src/streaming/stream.ts";
 import { refuseScript, timeoutOf } from "../statements.ts";
 import type { Config } from "./config.ts";
-import { arraysAsTexts, type StatementValues } from "./parameters.ts";
+import { replacesParsers, rowCorrection } from "./converters.ts";
+import type { StatementValues } from "./parameters.ts";
 import { columnsOf, needsLists, Result, resultOf, type RowForm, rowsOf } from "./results.ts";
 import type { Column } from "./types.ts";
 
@@ -67,12 +68,12 @@ function optionsOf(on: Runner, { parameters, config, form }: Request, more?: obj
   if ("reserve" in on) options["timeoutMs"] = timeoutOf(on);
   if (form === "raw") options["raw"] = true;
   else if (needsLists(config, form)) options["rowMode"] = "array";
-  const readsArrays = config.options.fetch_types || form === "raw";
+  const isCorrected = form !== "raw" && replacesParsers(config);
   // Without a format, `raw` would also send strings as they are.
-  if (readsArrays && form !== "raw" && !parameters.needsFormat) return options;
+  if (!isCorrected && form !== "raw" && !parameters.needsFormat) return options;
   const value = {
     encode: parameters.encode.bind(parameters),
-    correct: readsArrays ? undefined : arraysAsTexts(config),
+    correct: isCorrected ? rowCorrection(config) : undefined,
   };
   return Object.defineProperty(options, "values", { value });
 }
@@ -93,7 +94,7 @@ async function streamTo(
   let columns: Column[] = [], count = 0;
   const host = {
     ...on["~transferHost"],
-    onOpen: ({ fields }: HoldfastResult) => columns = columnsOf(fields, config),
+    onOpen: ({ fields }: HoldfastResult) => columns = columnsOf(fields, config, form),
   };
   const rows: unknown[] = [];
   const rest = () =>

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { BufferOptions } from "../../../../mod.ts";
 import type { CustomType } from "../../../shared/postgres/types/type-map.ts";
 import type {
   TransformColumn,
@@ -72,6 +73,8 @@ export type Options<T extends CustomTypes = CustomTypes> = Optional<
     timestamp: "utc" | "local";
     /** holdfast's own option: the server's address behind a pooler, for `sql.listen()`. */
     directUrl: string;
+    /** holdfast's own option: the limits of the wait for a server. With it, a new process waits too. */
+    buffer: BufferOptions;
     types: T;
     transform: TransformFunctions;
     onnotice: (notice: Notice) => void;
@@ -83,6 +86,47 @@ export type Options<T extends CustomTypes = CustomTypes> = Optional<
 export type ParsedOptions =
   & Omit<Options, "host" | "port">
   & { host: string[]; port: number[]; database: string; user: string; max: number };
+
+/** What `sql.options` has beside the given options. The types are those that postgres.js declares, also where one is unset. */
+export interface TagOptions
+  extends
+    Record<"path" | "pass" | "idle_timeout" | "types" | "onparameter" | "onclose", any>,
+    WithValues<
+      | "ssl"
+      | "connect_timeout"
+      | "prepare"
+      | "fetch_types"
+      | "publications"
+      | "backoff"
+      | "onnotice"
+      | "debug"
+    > {
+  /** In seconds. */
+  max_lifetime: number | null;
+  /** In seconds. */
+  keep_alive: number | null;
+  /** The kind of server that a login accepts. */
+  target_session_attrs: Options["target_session_attrs"];
+  /** The settings of each login. */
+  connection: any;
+  /** The option `transform`, with each function under `from` or `to`. */
+  transform: any;
+  /** By type OID. Set one to read that type in another way, as Drizzle does. */
+  parsers: Record<number, (text: any) => unknown>;
+  /** By type OID. Set one to write that type in another way. It has to return a string. */
+  serializers: Record<number, (value: any) => unknown>;
+}
+
+/** These options, with a value. */
+export type WithValues<Names extends keyof Options> = {
+  [Name in Names]-?: NonNullable<Options[Name]>;
+};
+
+/**
+ * A signature that no call can use. With it a member fits its type in postgres.js 3, whose results have private brands. So
+ * the tag can be passed to a library that asks for the `Sql` of postgres.js.
+ */
+export type AsInPostgresJs = (this: never, ...given: any[]) => never;
 
 /** A value with its type, as from `sql.json()`. */
 export interface Parameter<T = any> {
@@ -118,6 +162,8 @@ export type RowList<T extends readonly any[] = Row[]> = T & ResultMeta<T["length
 export interface PendingQuery<T extends readonly any[] = Row[]> extends Promise<RowList<T>> {
   /** Starts it without awaiting it. */
   execute(): this;
+  /** Is left out. Use `statement_timeout`, or a session's `signal`. */
+  readonly cancel: never;
   /** Allows several statements, without parameters. */
   simple(): this;
   /** Returns each row as a list of its values. */
@@ -196,7 +242,24 @@ export interface ISql<Types extends Record<string, unknown> = NoTypes> {
 }
 
 /** The tag that `postgres()` returns. */
-export interface Sql<Types extends Record<string, unknown> = NoTypes> extends ISql<Types> {
+export interface Sql<Types extends Record<string, unknown> = NoTypes>
+  extends ISql<Types>, Record<"parameters" | "subscribe" | "largeObject", never> {
+  /** See {@link AsInPostgresJs}. */
+  (this: never, ...given: any[]): never;
+  /** As in `ISql`. */
+  unsafe: AsInPostgresJs & ISql["unsafe"];
+  /** As in `ISql`. */
+  file: AsInPostgresJs & ISql["file"];
+  /** As in `ISql`. */
+  json: AsInPostgresJs & ISql["json"];
+  /** As in `ISql`. */
+  array: AsInPostgresJs & ISql["array"];
+  /** As in `ISql`. */
+  typed: AsInPostgresJs & ISql<Types>["typed"];
+  /** As in `ISql`. */
+  notify: AsInPostgresJs & ISql["notify"];
+  /** See {@link AsInPostgresJs}. */
+  begin(this: never, ...given: any[]): never;
   /** Runs `work` in a transaction, which is committed unless `work` or one of its statements fails. */
   begin<T>(work: (sql: TransactionSql<Types>) => T | Promise<T>): Promise<Committed<T>>;
   /** The same with the words of `BEGIN`, such as `isolation level serializable`. */
@@ -204,8 +267,12 @@ export interface Sql<Types extends Record<string, unknown> = NoTypes> extends IS
     mode: string,
     work: (sql: TransactionSql<Types>) => T | Promise<T>,
   ): Promise<Committed<T>>;
+  /** See {@link AsInPostgresJs}. */
+  reserve(this: never): never;
   /** Takes a connection until its `release()`. */
   reserve(): Promise<ReservedSql<Types>>;
+  /** See {@link AsInPostgresJs}. */
+  listen(this: never, ...given: any[]): never;
   /** Calls `listener` for each notification of a channel, and `onListen` after each subscription, also after a reconnect. */
   listen(
     channel: string,
@@ -215,13 +282,19 @@ export interface Sql<Types extends Record<string, unknown> = NoTypes> extends IS
   /** Refuses new statements, and closes the connections once the running ones have ended, or after `timeout` seconds. */
   end(options?: { timeout?: number | undefined }): Promise<void>;
   /** Its options. */
-  readonly options: ParsedOptions;
+  readonly options: ParsedOptions & TagOptions;
+  /** The counts of its connections and of the calls that wait for one, as in postgres.js 4. */
+  readonly stats: Readonly<
+    Record<"connections" | "opening" | "idle" | "leased" | "waiting", number>
+  >;
   /** Ends a cursor if its function returns it. */
   readonly CLOSE: object;
   /** The same as `CLOSE`. */
   readonly END: object;
   /** The class of the server's errors. */
-  readonly PostgresError: typeof PostgresError;
+  readonly PostgresError:
+    & typeof PostgresError
+    & (new (message?: string, options?: ErrorOptions) => never);
 }
 
 /** The tag of a transaction. It can be passed for a `Sql`, as before postgres.js 3.4.8, but has only the members of `ISql`. */

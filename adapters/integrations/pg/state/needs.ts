@@ -5,8 +5,12 @@
  * @module
  */
 
-import { effectOf, RUNS_TEXT, stateOf } from "../../../../src/statement/functions/effects.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
+import {
+  MAY_FREE,
+  STILL_HOLDS,
+  visibleEffects,
+} from "../../../shared/postgres/sql/session-effects.ts";
 import { commandsOf } from "../settings/carried-settings.ts";
 import type { HiddenEffects } from "./catalog.ts";
 import { HAS_CODE, namesOf } from "./names.ts";
@@ -15,8 +19,6 @@ import {
   effectsByKeywords,
   hasEffects,
   mergeEffects,
-  NO_EFFECTS,
-  type StateEffects,
 } from "../../../../src/statement/session/code.ts";
 import type { Answer, RawRow } from "../../../../src/model/result.ts";
 
@@ -46,14 +48,10 @@ export interface SessionNeeds {
   readonly cancels: boolean;
 }
 
-const SETS: StateEffects = { sets: true, holds: false };
 const PROCESS = /pg_backend_pid/i;
 const SEQUENCE = /\b(?:currval|lastval)"?\s*\(/i;
 const CANCELS = /pg_cancel_backend/i;
-const MAY_FREE = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
 const LOCKS = /advisory_lock|\blisten\b/i;
-/** Statements that contain no code, so that the analysis has seen all that they do. */
-const ANALYSED = /^(?:select|with|values|insert|update|delete|merge|set|reset)$/;
 
 const NEEDS = new WeakMap<Plan, SessionNeeds>();
 
@@ -142,40 +140,6 @@ function inlineFunctionOf({ text, effects }: Plan): { name: string; code: string
   const code = `${create.slice(head.length)};${call.replace(signature, "")}`;
   return changesOfCode(code).length === 0 ? { name, code } : undefined;
 }
-
-/** Returns the effects visible in the SQL text itself. */
-function visibleEffects({ text, classification, session, effects = [] }: Plan): StateEffects {
-  if (!classification.leavesState && !effects.some(({ verb }) => verb === "declare")) {
-    return NO_EFFECTS;
-  }
-  // With `standard_conforming_strings` off, `\'` does not end a string, so the server may parse the text differently.
-  const isAmbiguous = text.includes("\\'");
-  return effects.map(({ verb, start, end, leavesState, calls, changes }, i) => {
-    const states = calls.map((name) => stateOf(name, "postgres"));
-    const isAnalysed = leavesState !== undefined && ANALYSED.test(verb) &&
-      !calls.some((name) => effectOf(name, "postgres") === RUNS_TEXT);
-    const found = mergeEffects(
-      isAnalysed ? NO_EFFECTS : effectsByKeywords(text.slice(start, end)),
-      {
-        sets: states.includes("other") || states.includes("slot") ||
-          isAnalysed && leavesState === true &&
-            changes.some((one) => one.kind === "set" && one.isLocal !== "true"),
-        holds: states.includes("lock") || session?.[i]?.leaves === "temporary",
-      },
-    );
-    const mayLeaveNothing = verb === "do" || verb === "deallocate" && effects.length > 1;
-    return leavesState === true && !mayLeaveNothing && !hasEffects(found) ? SETS : found;
-  }).reduce(mergeEffects, isAmbiguous ? effectsByKeywords(text) : NO_EFFECTS);
-}
-
-/** Queries whether the session has a lock or a channel, and whether it holds any other resource. */
-const STILL_HOLDS = `select
-  exists (select from pg_locks where locktype = 'advisory' and pid = pg_backend_pid())
-  or exists (select from pg_listening_channels()),
-  exists (select from pg_depend
-    where refclassid = 'pg_namespace'::regclass and refobjid = pg_my_temp_schema())
-  or exists (select from pg_cursors where is_holdable)
-  or exists (select from pg_prepared_statements where from_sql)`;
 
 /** A session that has used more names counts as having state (our choice). */
 const MAX_UNCHECKED = 10_000;

@@ -113,7 +113,7 @@ export class RowDecoder {
         ? FLOATS_PER_ARRAY
         : 0;
     }
-    this.fields = columns.map((column) => fieldOf(column, types));
+    this.fields = columns.map((column) => fieldOf(column, decoding));
   }
 
   /** The types that must be looked up in the catalog before rows are decoded. */
@@ -289,11 +289,16 @@ function assign(names: readonly string[], values: readonly unknown[]): Row {
 const NONE: readonly number[] = [];
 
 /** Only `name` and `type` are enumerable, so that comparing or printing a field ignores the rest. */
-function fieldOf(described: FieldDescription, { settings }: TypeMap): Field {
-  const { name, type, table, number: column, size, modifier } = described;
+function fieldOf(described: FieldDescription, { types, ownTypes }: Decoding): Field {
+  const { name, type, table, number: column, size, modifier } = described, { settings } = types;
+  const decoding: Field["decoding"] = () => ({
+    ...ownTypes.resolve(type),
+    parse: types.codecOf(type)?.decodeText ?? ownTypes.parserOf(type, types),
+  });
   const field = Object.defineProperty({ name, type }, "origin", {
     value: { table, column, size, modifier },
   });
+  Object.defineProperty(field, "decoding", { value: decoding });
   const element = ELEMENT_TYPES.get(type);
   if (!DATE_TYPES.includes(element ?? type)) return field;
   const ofOne = (text: string): string => isoText(text, settings);

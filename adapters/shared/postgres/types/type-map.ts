@@ -177,7 +177,7 @@ export class TypeMap {
     if (format === undefined) return this.encode(given, type);
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType, format);
     this.#previousType = type;
-    return format.encode(given, this.ownTypes.resolve(type).base) ?? this.encode(given, type);
+    return format.encode(given, this.ownTypes.resolve(type).base, type) ?? this.encode(given, type);
   }
 
   #convert(given: unknown, type: number): BindValue {

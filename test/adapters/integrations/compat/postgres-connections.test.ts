@@ -2,11 +2,14 @@
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { attachDatabasePool } from "@vercel/functions";
 import { describe, expect, test, vi } from "vitest";
+import { postgres as connectorOf } from "../../../../adapters/connectors/postgres/mod.ts";
 import postgres, { type Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import { findHoldfastError } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
+import { VercelInstance } from "../../../support/vercel-instance.ts";
 import { TestServer } from "./postgres-server.ts";
 import { failureOf } from "./statements.ts";
 
@@ -115,6 +118,32 @@ describe.skipIf(whyNoCluster())(
         expect(await write).toEqual([{ id: 1 }]);
       });
 
+      test("goes on waiting after its connector was renewed", async () => {
+        const renewed = Promise.withResolvers<void>();
+        const connector = Object.assign(connectorOf(server.url), {
+          knownAddress: { hasAnswered: true },
+        });
+        await server.cluster.primary.stop();
+        const db = client(connector, {
+          recovery: { attemptsPerRung: 1, backoffMs: 10 },
+          observer: (event) =>
+            event.type === "recovery" && event.rung === "rebuildClient" && renewed.resolve(),
+        });
+        const first = db.query("select 1");
+        await renewed.promise;
+        const all = Promise.all([first, db.query("select 1")]);
+        all.catch(() => {});
+        await server.cluster.primary.start();
+        expect(await all).toHaveLength(2);
+      });
+
+      test("waits at an address that has never answered if it has the option buffer", async () => {
+        const error = await failureOf(
+          open({ port: await freePort(), buffer: { windowMs: 200 } })`select 1`,
+        );
+        expect(error.message).toContain("within the 200 ms");
+      });
+
       test("fails without a wait at an address that has never answered", async () => {
         const error = await failureOf(open({ port: await freePort() })`select 1`);
         expect(error).toMatchObject({
@@ -154,6 +183,55 @@ describe.skipIf(whyNoCluster())(
           }],
         ]);
       });
+    });
+
+    describe("attachDatabasePool(sql)", () => {
+      const brief = { idle_timeout: 0.05 };
+      test.each([
+        ["a pool", () => open({ ...named(), ...brief }), "select pg_sleep(0.01)"],
+        [
+          "a session with state",
+          () => open({ ...named(), ...brief, max: 1 }),
+          "set work_mem = '5MB'",
+        ],
+        [
+          "the application's client",
+          () =>
+            open(
+              {},
+              client({ url: server.url, ...named() } as never, { pool: { idleTimeoutMs: 50 } }),
+            ),
+          "select 1",
+        ],
+      ])("leaves no connection of %s open at the suspension", async (_, make, text) => {
+        using instance = new VercelInstance();
+        const sql = make();
+        attachDatabasePool(sql);
+        await Promise.all([1, 2, 3].map(() => instance.serve(async () => await sql.unsafe(text))));
+        await instance.suspended();
+        expect(sql.stats.connections).toBe(0);
+        expect(await connections()).toBe(0);
+      });
+    });
+
+    test("the error of a write with an unknown outcome names no option that the tag lacks", async () => {
+      const messages = [];
+      for (
+        const make of [
+          () => open(named()),
+          () => open({}, client({ url: server.url, ...named() } as never)),
+        ]
+      ) {
+        const write = failureOf(make()`insert into notes select 5, pg_sleep(60)::text`);
+        await sleeps();
+        await server.cluster.primary.kill();
+        messages.push((await write).message);
+        await server.cluster.primary.start();
+      }
+      expect(messages).toEqual([
+        expect.stringMatching(/only if not$/),
+        expect.stringContaining("exactlyOnce"),
+      ]);
     });
 
     describe("max: 1", () => {
@@ -218,6 +296,45 @@ describe.skipIf(whyNoCluster())(
         await terminate();
         expect(await sql`select 1 a`).toEqual([{ a: 1 }]);
       });
+
+      const block = (code: string): string => `do $$ begin ${code}; end $$`;
+      /** Runs the statements, cuts the idle connection, and writes. */
+      async function writeAfterCut(texts: readonly string[]): Promise<unknown> {
+        const sql = open({ ...named(), max: 1, onnotice: () => {} });
+        for (const text of texts) await sql.unsafe(text);
+        await terminate();
+        await until(() => sql.stats.connections === 0, { what: "it has noticed" });
+        return await sql`update notes set text = '' where false`;
+      }
+
+      test.each([
+        [block("create type cut as enum ('a'); exception when duplicate_object then null")],
+        [block(
+          `create table if not exists cut_child (a int references "notes"("id") on delete set null)`,
+        )],
+        ["begin", "create temp table mine (a int) on commit drop", "commit"],
+        ["create temp table mine (a int)", "drop table mine"],
+        ["select pg_advisory_lock(8)", "select pg_advisory_unlock(8)"],
+      ])("fails no statement after an idle cut if nothing is left of %s", async (...texts) => {
+        expect(await writeAfterCut(texts)).toEqual([]);
+      });
+
+      test.each([
+        ["set work_mem = '5MB'"],
+        ["select pg_advisory_lock(8)"],
+        ["create temp table mine (a int)", block("null")],
+        [block("perform pg_advisory_lock(8)")],
+        [block("set work_mem = '5MB'")],
+        [block("perform set_tenant('ann')")],
+        [block("execute 'se' || 't work_mem = 100'")],
+        [block("null"), "select set_tenant('ann')"],
+        [block("null"), "begin", "select 1"],
+      ])(
+        "fails one statement after an idle cut if something may be left of %s",
+        async (...texts) => {
+          expect(findHoldfastError(await failureOf(writeAfterCut(texts)))?.executed).toBe("no");
+        },
+      );
 
       test("refuses currval() of an earlier call, and runs it in a transaction", async () => {
         const sql = open({ max: 1 });

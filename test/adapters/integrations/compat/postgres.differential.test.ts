@@ -25,6 +25,7 @@ const ANN = {
   tags: ["a"],
   details: { first_key: [{ second_key: 1 }] },
 };
+const CUT = "See you 😀".slice(0, 9);
 const BOB = { ...ANN, id: 2, user_name: "Bob" };
 
 async function collect(batches: AsyncIterable<unknown[]>): Promise<unknown[]> {
@@ -75,6 +76,14 @@ const CASES: Record<string, Case> = {
     sql`select ${sql.json(true)} a, ${sql.json("x")} b, ${sql.json(null)} c, ${sql.json([1])} d, ${
       sql.json(1)
     } e`,
+  "a string that is cut inside an emoji": (sql) =>
+    sql`select ${CUT} a, ${CUT}::varchar b, ${CUT}::json::text e, ${{
+      a: CUT,
+    } as never}::json::text f, ${CUT}::bytea g`,
+  "such a string for jsonb": (sql) => sql`select ${CUT}::jsonb`,
+  "such a string in a row": (sql) =>
+    sql`insert into users ${sql({ id: 2, user_name: CUT })} returning *`,
+  "such a string in a text": (sql) => sql.unsafe(`select '${CUT}' a`),
   "json of undefined": (sql) => sql`select ${sql.json(undefined as never)}`,
   "arrays": (sql) =>
     sql`select ${sql.array([1])} a, ${sql.array([true])} b, ${sql.array([[new Date(0)]])} c, ${

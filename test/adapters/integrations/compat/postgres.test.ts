@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { drizzle } from "drizzle-orm/postgres-js";
 import model from "postgres";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect as connectNeon } from "../../../../adapters/connectors/neon/mod.ts";
@@ -87,7 +86,6 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     ["subscribe()", (sql) => sql["subscribe"]?.(), "sql.listen()"],
     ["largeObject()", (sql) => sql["largeObject"]?.(), "lo_get()"],
     ["writable()", (sql) => Reflect.get(sql`copy notes from stdin`, "writable")(), "holdfast/copy"],
-    ["Drizzle's driver", (sql) => drizzle(sql as never), "holdfast/drizzle"],
     ["the option socket", () => postgres({ socket: () => {} } as never), "holdfast/pg"],
     ["a pool option beside a client", () => postgres(client(server.url), { max: 1 }), "connect()"],
     [
@@ -97,6 +95,14 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     ],
   ])("%s is refused with advice", async (_, work, advice) => {
     await expect(async () => await work(open() as never)).rejects.toThrow(advice);
+  });
+
+  test("stores U+FFFD for a string in a list that is cut inside an emoji", async () => {
+    const sql = open(), cut = "😀".slice(0, 1);
+    expect(await sql`select ${[cut]}::text[] a, ${sql.array([[cut]])} b`).toEqual([{
+      a: ["\uFFFD"],
+      b: [["\uFFFD"]],
+    }]);
   });
 
   test("has no timeout, unless a session has one", async () => {

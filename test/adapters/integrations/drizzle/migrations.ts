@@ -9,10 +9,11 @@ import { npmVersion } from "drizzle-orm/version";
 
 export function migrationsOf(
   statements: readonly string[],
+  version: string = npmVersion,
 ): Disposable & { readonly migrationsFolder: string } {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-drizzle-"));
   const text = statements.join("\n--> statement-breakpoint\n");
-  if (npmVersion.startsWith("0.")) {
+  if (version.startsWith("0.")) {
     const entry = {
       idx: 0,
       version: "7",

@@ -158,8 +158,8 @@ export class StatementSender implements PlanningContext {
    * Whether the rows may have a user-defined type that is not looked up yet. The lookup is impossible while other
    * callers' statements are queued, so the step would have to run again alone, which is safe only for a read.
    */
-  #mayReturnNewType({ text, options }: Step, { mode, statement }: Plan): boolean {
-    if (options.raw === true) return false;
+  #mayReturnNewType({ text, needsColumnTypes }: Step, { mode, statement }: Plan): boolean {
+    if (!needsColumnTypes) return false;
     if (mode === "prepared" && statement?.fixedFor === statement?.name && !this.status.isPooled) {
       return statement?.decoder?.unknownTypes.length !== 0;
     }
