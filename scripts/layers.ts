@@ -119,7 +119,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   "adapters/integrations/cloudflare/": { imports: ["src/sharing/rules/"] },
   "adapters/integrations/compat/": { imports: ["src/lazy-sql.ts"] },
   "adapters/integrations/compat/postgres/": {
-    imports: ["src/client/usage.ts"],
+    imports: ["src/client/usage.ts", "src/client/client-state.ts", "src/client/suspension.ts"],
     packages: ["node:"],
   },
   "adapters/integrations/copy/": { imports: ["src/async/caller-stack.ts"], packages: ["node:"] },

@@ -57,6 +57,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "adapters/integrations/cloudflare/pool/checkout.ts PoolProxyClient.onLost":
     "a callback for the object's only user",
   "adapters/integrations/pg/waiting/checkouts.ts Suspension.onPause": "a set of listeners",
+  "adapters/integrations/compat/postgres/pool-stats.ts Suspension.onPause": "the same",
   "adapters/integrations/pg/config/owned-client.ts OwnWrites.shared":
     "carried over from the last client for the same database, before the first call",
   "adapters/integrations/pg/config/owned-client.ts CallClient.hasWarnedOfPooler":

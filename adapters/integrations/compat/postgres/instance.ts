@@ -12,8 +12,6 @@ import {
   type Transaction,
   UsageError,
 } from "../../../../mod.ts";
-import type { ClientState } from "../../../../src/client/client-state.ts";
-import { suspensionOf } from "../../../../src/client/suspension.ts";
 import { readEndTimeout } from "../../../../src/client/usage.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
@@ -24,9 +22,9 @@ import { type Config, secondsToMs } from "./config.ts";
 import { refusal } from "./errors.ts";
 import { Clients, poolsOf } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
+import { PoolStats } from "./pool-stats.ts";
 import type { Place } from "./query.ts";
 import type { Runner } from "./send.ts";
-import type { Sql } from "./types.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 
@@ -45,6 +43,7 @@ export class Instance implements Place {
   readonly config: Config;
   /** The application's client, if it gave one. That stays open. */
   readonly handle: Holdfast | Session | undefined;
+  readonly stats: PoolStats;
   readonly #clients: Clients | undefined;
   /** The client that it has taken. */
   #db: Holdfast | undefined;
@@ -55,15 +54,13 @@ export class Instance implements Place {
   /** Rejects each running call. */
   readonly #running = new Set<(error: Error) => void>();
   readonly #subscriptions = new Set<Subscription>();
-  /** The client of its last call, which another tag may have taken since. */
-  #lastClient: ClientState | undefined;
-  #followsSuspension = false;
   #onIdle: (() => void) | undefined;
   #ending: Promise<void> | undefined;
 
   constructor(config: Config) {
     const { target } = config;
     this.config = config;
+    this.stats = new PoolStats(secondsToMs(config.options.idle_timeout));
     if ("server" in target) this.#clients = new Clients(target);
     else this.handle = target;
   }
@@ -110,8 +107,7 @@ export class Instance implements Place {
       const run = async (): Promise<T> => {
         try {
           const session = caller ? sessionOf(caller) : this.#take()["~current"]();
-          this.#lastClient = session["~parts"].client;
-          if (this.#followsSuspension) this.#noteCall(this.#lastClient);
+          this.stats.noteCall(session, this.#oneConnection()?.releaseIfIdle);
           const result = await work(session);
           if (this.#clients) this.#clients.address.hasAnswered = true;
           return result;
@@ -149,29 +145,6 @@ export class Instance implements Place {
         get: leftOut("state", "Use pg_stat_activity"),
       });
     });
-  }
-
-  /** `sql.stats` of postgres.js 4. */
-  get stats(): Record<keyof Sql["stats"], number> {
-    const pools = [...this.#lastClient?.endpoints.values() ?? []].map(({ pool }) => pool.permits);
-    const sum = (name: "idle" | "inUse" | "connecting" | "waiting"): number =>
-      pools.reduce((all, permits) => all + permits[name], 0);
-    const idle = sum("idle"), leased = sum("inUse"), opening = sum("connecting");
-    return { connections: idle + leased + opening, opening, idle, leased, waiting: sum("waiting") };
-  }
-
-  /** From now on its connections are closed before Vercel suspends the instance. Elsewhere that has no effect. */
-  followSuspension(): void {
-    this.#followsSuspension = true;
-  }
-
-  #noteCall(client: ClientState): void {
-    const suspension = suspensionOf(client), idleMs = secondsToMs(this.config.options.idle_timeout);
-    suspension?.attach(idleMs);
-    suspension?.noteCall();
-    // Without `idle_timeout` the program relies on keeping its session.
-    const one = idleMs > 0 ? this.#oneConnection() : undefined;
-    if (one) suspension?.onPause.add(one.releaseIfIdle);
   }
 
   async end(options?: { readonly timeout?: unknown }): Promise<void> {

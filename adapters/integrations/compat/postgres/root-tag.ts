@@ -47,11 +47,7 @@ export function rootTag(config: Config): Sql {
   };
   const sql = Object.assign(tagOf(instance), members);
   const get = leftOut("sql.parameters", "Use select current_setting(…)");
-  // `attachDatabasePool(sql)` of `@vercel/functions` reads it, and does nothing else with the tag.
-  const stats = (): object => {
-    instance.followSuspension();
-    return instance.stats;
-  };
+  const stats = (): object => instance.stats.read();
   return Object.defineProperties(sql, { parameters: { get }, stats: { get: stats } }) as never; // the types of rows are the caller's claim
 }
 

@@ -119,7 +119,7 @@ describe.skipIf(whyNoCluster())(
       });
 
       test("goes on waiting after its connector was renewed", async () => {
-        const renewed = Promise.withResolvers<void>();
+        let isRenewed = false;
         const connector = Object.assign(connectorOf(server.url), {
           knownAddress: { hasAnswered: true },
         });
@@ -127,10 +127,10 @@ describe.skipIf(whyNoCluster())(
         const db = client(connector, {
           recovery: { attemptsPerRung: 1, backoffMs: 10 },
           observer: (event) =>
-            event.type === "recovery" && event.rung === "rebuildClient" && renewed.resolve(),
+            event.type === "recovery" && event.rung === "rebuildClient" && (isRenewed = true),
         });
         const first = db.query("select 1");
-        await renewed.promise;
+        await until(() => isRenewed, { what: "it is renewed" });
         const all = Promise.all([first, db.query("select 1")]);
         all.catch(() => {});
         await server.cluster.primary.start();

@@ -167,7 +167,8 @@ async function drizzleProgram(
     "the tag beside it": () =>
       client`select atz, at, times, ${"2026-03-01 10:00"}::timestamptz b from authors where id = 1`,
     "overlapping transactions": async () => {
-      const { promise: allBegun, resolve } = Promise.withResolvers<void>();
+      let resolve = (): void => {};
+      const allBegun = new Promise<void>((own) => resolve = own);
       let begun = 0;
       await Promise.allSettled([0, 1, 2, 3].map((i) =>
         db.transaction(async (tx: any) => {
@@ -248,7 +249,11 @@ async function kyselyProgram(client: model.Sql): Promise<string[]> {
           })
         ))).map(({ status }) => status),
       () => all.execute(),
-      () => Array.fromAsync(all.stream(2)),
+      async () => {
+        const rows = [];
+        for await (const row of all.stream(2)) rows.push(row);
+        return rows;
+      },
     ]
   ) answers.push(await outcomeOf(step));
   return answers;

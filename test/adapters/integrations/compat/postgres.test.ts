@@ -76,15 +76,15 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     );
   });
 
-  test.each<[string, (sql: Sql & Record<string, () => unknown>) => unknown, string]>([
+  test.each<[string, (sql: Sql) => unknown, string]>([
     ["begin on a pool", (sql) => sql`begin`, "UNSAFE_TRANSACTION: Use sql.begin()"],
     ["set on a pool", (sql) => sql`set search_path = app`, "max: 1"],
     ["a lock on a pool", (sql) => sql`select pg_advisory_lock(1)`, "sql.reserve()"],
     ["a text for a boolean", (sql) => sql`select ${"true"}::bool`, "Pass true or false"],
     ["an object for a text", (sql) => sql`select ${{ a: 1 }}::text`, "sql.json()"],
     ["values in parentheses", (sql) => sql`select 1 in (${sql([1])})`, "without parentheses"],
-    ["subscribe()", (sql) => sql["subscribe"]?.(), "sql.listen()"],
-    ["largeObject()", (sql) => sql["largeObject"]?.(), "lo_get()"],
+    ["subscribe()", (sql) => Reflect.apply(sql.subscribe, sql, []), "sql.listen()"],
+    ["largeObject()", (sql) => Reflect.apply(sql.largeObject, sql, []), "lo_get()"],
     ["writable()", (sql) => Reflect.get(sql`copy notes from stdin`, "writable")(), "holdfast/copy"],
     ["the option socket", () => postgres({ socket: () => {} } as never), "holdfast/pg"],
     ["a pool option beside a client", () => postgres(client(server.url), { max: 1 }), "connect()"],
@@ -94,7 +94,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
       "lazySql(db)",
     ],
   ])("%s is refused with advice", async (_, work, advice) => {
-    await expect(async () => await work(open() as never)).rejects.toThrow(advice);
+    await expect(async () => await work(open())).rejects.toThrow(advice);
   });
 
   test("stores U+FFFD for a string in a list that is cut inside an emoji", async () => {

@@ -1,0 +1,42 @@
+/**
+ * `sql.stats` of postgres.js 4. `attachDatabasePool(sql)` of `@vercel/functions` reads it, and calls nothing on the tag.
+ * So once it was read, the tag's connections are closed before Vercel suspends the instance. Elsewhere that has no effect.
+ *
+ * @module
+ */
+
+import type { Session } from "../../../../mod.ts";
+import type { ClientState } from "../../../../src/client/client-state.ts";
+import { suspensionOf } from "../../../../src/client/suspension.ts";
+import type { Sql } from "./types.ts";
+
+export class PoolStats {
+  /** The option `idle_timeout`; 0: none. */
+  readonly #idleMs: number;
+  /** The client of the tag's last call, which another tag may have taken since. */
+  #client: ClientState | undefined;
+  #wasRead = false;
+
+  constructor(idleMs: number) {
+    this.#idleMs = idleMs;
+  }
+
+  read(): Sql["stats"] {
+    this.#wasRead = true;
+    const pools = [...this.#client?.endpoints.values() ?? []].map(({ pool }) => pool.permits);
+    const sum = (name: "idle" | "inUse" | "connecting" | "waiting"): number =>
+      pools.reduce((all, permits) => all + permits[name], 0);
+    const idle = sum("idle"), leased = sum("inUse"), opening = sum("connecting");
+    return { connections: idle + leased + opening, opening, idle, leased, waiting: sum("waiting") };
+  }
+
+  /** @param releaseSession ends the one session of `max: 1` */
+  noteCall(session: Session, releaseSession: (() => void) | undefined): void {
+    this.#client = session["~parts"].client;
+    const suspension = this.#wasRead ? suspensionOf(this.#client) : undefined;
+    suspension?.attach(this.#idleMs);
+    suspension?.noteCall();
+    // Without `idle_timeout` the program relies on keeping its session.
+    if (releaseSession && this.#idleMs > 0) suspension?.onPause.add(releaseSession);
+  }
+}
