@@ -5,13 +5,14 @@
  * @module
  */
 
-import { type Connector, type Holdfast, UsageError } from "../../../../mod.ts";
+import { type Connector, type Holdfast, OptionError, UsageError } from "../../../../mod.ts";
 import { messageOf } from "../../../../src/model/failure.ts";
 import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import { neonConfig } from "./config.ts";
 import { NeonDbError } from "./errors.ts";
+import { fetchArguments, type NextInit } from "./next-cache.ts";
 import type { HTTPQueryOptions, Provided } from "./types.ts";
 
 type Options = HTTPQueryOptions<boolean, boolean>;
@@ -34,8 +35,21 @@ const MAX_REQUESTS = 10_000;
 
 const clients = new Map<string, Holdfast>();
 
-/** Calls the functions among the options, as the driver does for each request. */
-export async function clientOf(options: Options): Promise<[Holdfast, KnownAddress]> {
+/** What the application has written in place of the connector's options. */
+const OPTION_NAMES: Readonly<Record<string, string>> = {
+  url: "connectionString",
+  sqlUrl: "neonConfig.fetchEndpoint",
+};
+
+/**
+ * Calls the functions among the options, as the driver does for each request.
+ *
+ * @param isCacheable whether the request only reads, and `fetchOptions` says how it is cached
+ */
+export async function clientOf(
+  options: Options,
+  isCacheable: boolean,
+): Promise<[Holdfast, KnownAddress]> {
   const url = await urlOf(options);
   const token = await resolve(options.authToken).catch((cause: unknown) => {
     throw new NeonDbError(`Error getting auth token: ${messageOf(cause)}`, { cause });
@@ -50,39 +64,53 @@ export async function clientOf(options: Options): Promise<[Holdfast, KnownAddres
     ? fetchEndpoint(url.hostname, url.port, { jwtAuth: token !== undefined })
     : fetchEndpoint;
   const { signal: _, ...init } = options.fetchOptions ?? {};
+  const { buffer } = options;
   const address = knownAddress(`${sqlUrl} ${url.host}`);
   const create = (): Holdfast => {
     const connector = neon({
       url: url.href,
       sqlUrl,
       ...token && { authToken: token },
-      fetch: fetchWith(init),
+      fetch: fetchWith(init, isCacheable),
     });
-    return connect({ ...overHttp(connector), knownAddress: address }, {
+    refuseProblems(connector);
+    return connect(overHttp(connector, address), {
+      ...buffer && { buffer },
       // With one server a health check decides nothing, and it is a request that the driver does not send.
       probe: { intervalMs: 0 },
       pool: { max: MAX_REQUESTS },
     });
   };
-  return [
-    recentEntry(clients, configKey([url.href, sqlUrl, token, init]), create, MAX_CLIENTS),
-    address,
-  ];
+  const key = configKey([url.href, sqlUrl, token, init, isCacheable, buffer]);
+  return [recentEntry(clients, key, create, MAX_CLIENTS), address];
 }
 
-function fetchWith(init: RequestInit): (url: string, own: RequestInit) => Promise<Response> {
-  return (url, own) =>
-    (neonConfig.fetchFunction as typeof fetch ?? fetch)(url, { ...own, ...init });
+function refuseProblems({ problems }: NeonConnector): void {
+  if (problems.length === 0) return;
+  throw new OptionError(
+    problems.map((one) => ({ ...one, path: OPTION_NAMES[one.path] ?? one.path })),
+  );
+}
+
+function fetchWith(
+  init: NextInit,
+  isCacheable: boolean,
+): (url: string, own: NextInit) => Promise<Response> {
+  return async (url, own) => {
+    const request = await fetchArguments(url, own, init, isCacheable);
+    return await (neonConfig.fetchFunction as typeof fetch ?? fetch)(...request);
+  };
 }
 
 /**
  * The connector would open a WebSocket for a text that it may not prepare, such as `call` without parameters, and to check
  * whether a server takes writes. The application may have neither the package for that nor a proxy that accepts it.
  */
-function overHttp(connector: NeonConnector): Connector {
+function overHttp(connector: NeonConnector, address: KnownAddress): Connector {
   return {
     ...connector,
-    renew: () => overHttp(connector.renew()),
+    knownAddress: address,
+    renew: () => overHttp(connector.renew(), address),
     async connect(options) {
       const connection = await connector.connect(options);
       const run = connection.run.bind(connection);

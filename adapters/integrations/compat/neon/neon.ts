@@ -15,10 +15,15 @@ import {
 } from "../../../../mod.ts";
 import { lazyStatement } from "../../../../src/lazy-sql.ts";
 import { readSql } from "../../../../src/options/statement.ts";
+import { classify } from "../../../../src/statement/classify.ts";
+import { render } from "../../../../src/statement/tag/fragment.ts";
 import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
 import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
 import { clientOf, URL_PARTS } from "./clients.ts";
-import { toNeonError } from "./errors.ts";
+import { defineQuery, queryOptions } from "./drizzle.ts";
+import { halfCharacterError, toNeonError } from "./errors.ts";
+import { isMigrationLock } from "./kysely.ts";
+import { setsCaching } from "./next-cache.ts";
 import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
 import { parameterText, resultOf } from "./values.ts";
@@ -66,16 +71,11 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     );
     return new Statement(source, new SqlTemplate(strings, nested));
   }
+  function query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
+    return new Statement(source, { query: text, params: params ?? [] }, queryOptions(this, own));
+  }
+  defineQuery(sql, query);
   const members = {
-    query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
-      // That is how Drizzle calls it. Its dates depend on parsers that it sets on Neon's own driver.
-      if (typeof this !== "function" && own?.fullResults === true && "arrayMode" in own) {
-        throw new UsageError(
-          'holdfast/compat/neon does not work under drizzle-orm/neon-http. Use drizzle(connect(url)) of "holdfast/drizzle" and "holdfast/neon"',
-        );
-      }
-      return new Statement(source, { query: text, params: params ?? [] }, own);
-    },
     unsafe: (text: string) => new UnsafeRawSql(text),
     async transaction(statements: unknown, own: Options = {}): Promise<unknown[]> {
       const list: unknown = typeof statements === "function"
@@ -119,6 +119,14 @@ class Statement {
     return this.#run().finally(onSettled);
   }
 
+  async execute(data: QueryData | QueryData[], opts?: Options | Options[]): Promise<unknown> {
+    const statementOf = (one: QueryData, at = 0) =>
+      new Statement(this.#source, one, [opts].flat()[at]);
+    return await (Array.isArray(data)
+      ? request(this.#source, data.map(statementOf))
+      : statementOf(data));
+  }
+
   /** As a part of a transaction. On the application's client it is refused if it would lose its tenant there. */
   get fragment(): SqlFragment {
     return this.#source.db ? this.#lazy(this.#source.db) : textOf(this.queryData);
@@ -148,7 +156,7 @@ const LEVELS: Readonly<Record<string, Isolation>> = {
   Serializable: "serializable",
 };
 
-const OF_REQUEST = ["connectionString", "authToken", ...Object.keys(URL_PARTS)];
+const OF_REQUEST = ["connectionString", "authToken", "buffer", ...Object.keys(URL_PARTS)];
 
 /** Sends one statement, or a list as a transaction. */
 async function request(
@@ -160,14 +168,19 @@ async function request(
   const options = merged(source.options, isAlone ? sent.opts : ofTransaction);
   try {
     if (source.db) refuseRequestOptions(options);
-    const [db, address] = source.db ? [source.db] : await clientOf(options);
+    const [db, address] = source.db
+      ? [source.db]
+      : await clientOf(options, isCacheable(statements, options));
     const session = source.db ? sessionOf(db) : (db as Holdfast)["~current"]();
     const texts = statements.map((one) => {
       const whole = isAlone ? textOf(one.queryData) : one.fragment;
       const { text, params } = readSql(session["~statementOwner"], whole, undefined);
+      if (!text.isWellFormed()) throw halfCharacterError();
       const plan = session["~planOf"](text);
       refuseScript(plan);
-      if (isAlone) refuseSessionUse(plan, "Send the statements together: sql.transaction([…])");
+      if (isAlone && !isMigrationLock(text)) {
+        refuseSessionUse(plan, "Send the statements together: sql.transaction([…])");
+      }
       return {
         text,
         params: ("params" in one.queryData ? one.queryData.params : params).map(parameterText),
@@ -176,7 +189,8 @@ async function request(
     const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
     const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };
     const [first] = texts;
-    const results = isAlone && first
+    // The client accepts a lock only among the statements of a transaction.
+    const results = isAlone && first && !isMigrationLock(first.text)
       ? [await session.query(first.text, first.params, how)]
       : await session.batch(texts, { ...how, ...modeOf(options) });
     if (address) address.hasAnswered = true;
@@ -190,6 +204,14 @@ async function request(
   } catch (error) {
     throw toNeonError(error);
   }
+}
+
+/** A function that holdfast does not know may write. */
+function isCacheable(statements: readonly Statement[], { fetchOptions = {} }: Options): boolean {
+  return setsCaching(fetchOptions) && statements.every(({ queryData }) => {
+    const { intent, callsUnknown } = classify(render(textOf(queryData), "postgres").text);
+    return intent === "read" && !callsUnknown;
+  });
 }
 
 /** A connection string also replaces the parts of an address that were given before it. */
@@ -211,7 +233,7 @@ function refuseRequestOptions(options: Options): void {
     : OF_REQUEST.find((one) => Reflect.get(options, one) !== undefined);
   if (name === undefined) return;
   throw new UsageError(
-    `neon(db) cannot apply ${name}. Give the address, authToken and fetch to connect() of "holdfast/neon"`,
+    `neon(db) cannot apply ${name}. Give the address, authToken, fetch and buffer to connect() of "holdfast/neon"`,
   );
 }
 

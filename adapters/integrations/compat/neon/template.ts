@@ -34,16 +34,22 @@ export class UnsafeRawSql {
 
 /** A template with its values. */
 export class SqlTemplate {
-  /** @internal */
-  readonly fragment: SqlFragment;
+  /** @internal Always set. It is optional so that the driver's class fits this type, which Drizzle asks for. */
+  readonly fragment?: SqlFragment;
+  /** The texts around the values. */
+  readonly strings: readonly string[];
+  /** The values. */
+  readonly values: unknown[];
 
   constructor(strings: readonly string[], values: readonly unknown[]) {
+    this.strings = strings;
+    this.values = [...values];
     this.fragment = fragment(strings.map(checkedText), values.map(partOf));
   }
 
   /** The text and the values that are sent, with those of nested statements. */
   toParameterizedQuery(): ParameterizedQuery {
-    const { text: query, params } = render(this.fragment, "postgres");
+    const { text: query, params } = render(textOf(this), "postgres");
     return { query, params: [...params] };
   }
 }
@@ -57,7 +63,7 @@ function partOf(value: unknown): unknown {
 }
 
 export function textOf(data: QueryData): SqlFragment {
-  return data instanceof SqlTemplate ? data.fragment : raw(data.query);
+  return data instanceof SqlTemplate ? data.fragment as SqlFragment : raw(data.query);
 }
 
 /** The numbers of a text's own placeholders would be wrong in another statement. */

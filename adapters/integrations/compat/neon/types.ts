@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { BufferOptions } from "../../../../mod.ts";
 import type { ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.ts";
 
 // oxlint-disable typescript/no-explicit-any -- programs rely on columns of the type `any`
@@ -37,6 +38,8 @@ export interface HTTPQueryOptions<Arrays extends boolean, Full extends boolean> 
   authToken?: Provided<string> | undefined;
   /** The parsers of one statement. As in Neon's driver, only `sql.query()` applies them. */
   types?: CustomTypesConfig | undefined;
+  /** holdfast's own option: the limits of the wait for a server. With it, a new process waits too. */
+  buffer?: BufferOptions | undefined;
   /** Has no effect. */
   disableWarningInBrowsers?: boolean | undefined;
 }
@@ -95,11 +98,16 @@ export interface NeonQueryInTransaction {
   readonly queryData: SqlTemplate | ParameterizedQuery;
 }
 
+/** With `exactOptionalPropertyTypes`, only this form fits the driver's types, which Drizzle asks for. */
+export type Defined<Options> = { [Name in keyof Options]: NonNullable<Options[Name]> };
+
 /** A statement, which runs each time that it is awaited. In another statement it is a fragment. */
 export interface NeonQueryPromise<Arrays extends boolean, Full extends boolean, T = any>
   extends Promise<T>, NeonQueryInTransaction {
   /** The options that `sql.query()` was given. */
-  readonly opts?: HTTPQueryOptions<Arrays, Full> | undefined;
+  readonly opts?: Defined<HTTPQueryOptions<Arrays, Full>> | undefined;
+  /** Runs the `queryData` of a statement, or a list of them as a transaction. */
+  execute(queryData: any, options?: any): Promise<T>;
 }
 
 /** The tag that the function of a transaction receives. */

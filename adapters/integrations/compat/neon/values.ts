@@ -13,19 +13,22 @@ import { isDate } from "../../../shared/postgres/types/is-date.ts";
 import {
   columnParsers,
   PARSERS,
+  type PgColumnParser,
   rowsOf,
   valuesOf,
 } from "../../../shared/query-builders/pg-rows.ts";
 import { pgColumns } from "../../../shared/query-builders/pg-fields.ts";
 import { hexOf } from "../../../shared/web/hex.ts";
 import { rowCountOf } from "../statements.ts";
+import { halfCharacterError } from "./errors.ts";
 import type { CustomTypesConfig, HTTPQueryOptions } from "./types.ts";
 
 /** Throws a `TypeError` for a value that would not arrive whole, such as a `Map`. */
 export function parameterText(value: unknown): string | null {
   if (value === undefined || value === null) return null;
-  if (typeof flawless(value) !== "object") return `${value as string}`;
+  if (typeof value === "string" && !value.isWellFormed()) throw halfCharacterError();
   if (Array.isArray(value)) return writeArray(Array.from(value as unknown[]), parameterText);
+  if (typeof flawless(value) !== "object") return `${value as string}`;
   if (ArrayBuffer.isView(value)) return hexOf(value);
   if (isDate(value)) return writeDate(value);
   return hasMethod(value, "toPostgres")
@@ -36,7 +39,7 @@ export function parameterText(value: unknown): string | null {
 const readJsonArray = (text: string): unknown => readArray(text, JSON.parse);
 
 /** Unlike holdfast, the driver rounds a JSON value that is one large number, and leaves `"char"[]` and `name[]` texts. */
-const parsers: Record<number, ((text: string) => unknown) | undefined> = {
+const DEFAULT_PARSERS: Readonly<Record<number, PgColumnParser>> = {
   ...PARSERS,
   114: JSON.parse,
   3802: JSON.parse,
@@ -46,6 +49,13 @@ const parsers: Record<number, ((text: string) => unknown) | undefined> = {
   1003: undefined,
 };
 
+const customParsers = new Map<number, PgColumnParser>();
+
+/** The parser that `types.setTypeParser()` has set. */
+export function customParser(type: number): PgColumnParser {
+  return customParsers.get(type);
+}
+
 /** The parsers of all results. Those that are set on Neon's driver or on `pg` do not apply. */
 export const types: CustomTypesConfig & {
   /** Replaces the parser of a type. */
@@ -53,14 +63,14 @@ export const types: CustomTypesConfig & {
   /** The OIDs of the types that programs usually parse themselves. */
   readonly builtins: Readonly<Record<keyof typeof BUILTINS, number>>;
 } = {
-  getTypeParser: (type) => parsers[type] ?? String,
+  getTypeParser: (type) => customParser(type) ?? DEFAULT_PARSERS[type] ?? String,
   setTypeParser(type, parse) {
     if (!Number.isInteger(type) || typeof parse !== "function") {
       throw new UsageError(
         "setTypeParser() takes an OID and a function: setTypeParser(20, BigInt)",
       );
     }
-    parsers[type] = parse;
+    customParsers.set(type, parse);
   },
   get builtins() {
     return BUILTINS;

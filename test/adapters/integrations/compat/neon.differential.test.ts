@@ -21,6 +21,8 @@ import { commented, type Comments, POSTGRES_COMMENTS } from "../../../support/co
 type Sql = model.NeonQueryFunction<boolean, boolean>;
 type Case = (sql: Sql) => PromiseLike<unknown>;
 
+const CUT = "See you 😀".slice(0, 9);
+
 const CASES: Record<string, Case> = {
   "a select": (sql) => sql`select *, 1 as id from users where id = ${1}`,
   "an insert": (sql) =>
@@ -55,6 +57,22 @@ const CASES: Record<string, Case> = {
     sql.query("select 1 a, now() > now() b", [], {
       types: { getTypeParser: () => (text: string) => `<${text}>` },
     }),
+  "execute() of a statement": (sql) => {
+    const { queryData } = sql`select ${1} a`, statement = sql``;
+    return Promise.all([
+      statement.execute(queryData, { arrayMode: true }),
+      statement.execute([queryData, queryData], [{ fullResults: false }, { arrayMode: true }]),
+    ]);
+  },
+  "a cut emoji in a text, a list and JSON": (sql) =>
+    Promise.all([
+      sql`select ${CUT}::text`,
+      sql`select ${[[CUT]]}::text[]`,
+      sql`select ${{ CUT }}::json`,
+      sql`select ${[{ CUT }]}::json[]`,
+      sql`select ${{ CUT }}::jsonb`,
+      sql.query(`select '${CUT}'`),
+    ].map((one) => one.catch(({ name, code }) => ({ name, code })))),
   "several statements": (sql) => sql.query("delete from users; select 1"),
   "a duplicate key": (sql) => sql`insert into users values (${2}, ${"Ann"})`,
   "a check of a domain": (sql) => sql`update users set age = ${-1}`,

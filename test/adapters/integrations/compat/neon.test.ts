@@ -1,7 +1,5 @@
 /** What `holdfast/compat/neon` does beyond the results of Neon's driver: requests, outages, sessions and refusals. */
 
-import { drizzle } from "drizzle-orm/neon-http";
-import { drizzle as drizzle1 } from "drizzle-orm-1/neon-http";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { connect } from "../../../../adapters/connectors/neon/mod.ts";
 import {
@@ -62,6 +60,24 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
     expect(await Promise.all(writes)).toEqual([[{ id: 0 }], [{ id: 1 }]]);
   });
 
+  test("a new process waits for the server with the option that its error names", async () => {
+    let refusals = 0, maxRefusals = Infinity;
+    const cause = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
+    neonConfig.fetchFunction = (to: string, init: RequestInit) =>
+      ++refusals > maxRefusals
+        ? fetch(to, init)
+        : Promise.reject(new TypeError("fetch failed", { cause }));
+    expect((await failureOf(neon(url)`select 1`)).message).toContain("set buffer.windowMs");
+    maxRefusals = 2 * refusals + 1;
+    const sql = neon(url, { buffer: { windowMs: 29_000 } });
+    expect(await sql`insert into notes values (4) returning id`).toEqual([{ id: 4 }]);
+  });
+
+  test("an invalid fetchEndpoint is named as the application has written it", async () => {
+    neonConfig.fetchEndpoint = "/sql";
+    await expect(neon(url)`select 1`).rejects.toThrow("Invalid neonConfig.fetchEndpoint");
+  });
+
   test("a call runs after an outage in which all calls gave up, without periodic health checks", async () => {
     const sql = neon(url), waiting = new AbortController();
     await sql`select 1`;
@@ -88,6 +104,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
       message: expect.stringContaining("Error connecting to database"),
       sourceError: expect.any(Error),
     });
+    expect(error.message).toMatch(/may or may not be committed.*run it again only if not$/);
     expect(findHoldfastError(error)).toMatchObject({
       code: "AMBIGUOUS_WRITE",
       executed: "unknown",
@@ -159,6 +176,10 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
   test.each<[string, () => unknown, string]>([
     ["begin", () => neon(url)`begin`, "sql.transaction([…])"],
     ["set", () => neon(url)`set search_path = app`, "sql.transaction([…])"],
+    ["a lock", () => neon(url)`select pg_advisory_lock(1)`, "sql.transaction([…])"],
+    ["half an emoji", () => neon(url)`select ${["😀".slice(0, 1)]}`, "toWellFormed()"],
+    ["a URL without a user", () => neon("postgres://a.neon.tech")`select 1`, "connectionString"],
+    ["a buffer beside a client", () => neon(client(), { buffer: {} })`select 1`, "connect()"],
     ["a Map", () => neon(url)`select ${new Map([[1, 2]])}`, "convert it"],
     ["a missing URL", () => neon(undefined as never)`select 1`, "Is its variable set?"],
     [
@@ -168,20 +189,6 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
     ],
     ["a token beside a client", () => neon(client(), { authToken: "a" })`select 1`, "connect()"],
     ["Pool", () => new Pool(), "holdfast/pg"],
-    [
-      "Drizzle's driver",
-      () =>
-        drizzle(neon(url) as never).execute("select 1").catch(({ cause }) => Promise.reject(cause)),
-      "holdfast/drizzle",
-    ],
-    [
-      "Drizzle 1's driver",
-      () =>
-        drizzle1({ client: neon(url) as never }).execute("select 1").catch(({ cause }) =>
-          Promise.reject(cause)
-        ),
-      "holdfast/drizzle",
-    ],
   ])("%s is refused with advice, and nothing is sent", async (_, work, advice) => {
     await expect(async () => await work()).rejects.toThrow(advice);
     expect(double.requests).toBe(0);
