@@ -60,4 +60,6 @@ export interface PostgresOrder {
 
 export interface NeonOrder extends Omit<PostgresOrder, "ends"> {
   readonly sqlUrl: string;
+  /** Whether it runs the program of `runtime-drizzle.ts`. */
+  readonly isDrizzle?: boolean;
 }

@@ -13,9 +13,10 @@ import {
 } from "./runtime-programs.ts";
 
 const [, , job, given = ""] = process.argv;
-const { url, sqlUrl, options, ends, isReal, isOneQuery }: PostgresOrder & NeonOrder = JSON.parse(
-  given,
-);
+const { url, sqlUrl, options, ends, isReal, isOneQuery, isDrizzle }: PostgresOrder & NeonOrder =
+  JSON.parse(
+    given,
+  );
 
 /** This timer only fires if something else keeps the process alive. It is shorter than holdfast's timeouts. */
 function expectExit(): void {
@@ -29,7 +30,9 @@ if (job === "neon") {
     isReal ? "@neondatabase/serverless" : "../../../../adapters/integrations/compat/neon/mod.ts"
   );
   neonConfig.fetchEndpoint = sqlUrl;
-  console.log(JSON.stringify(await (isOneQuery ? oneQuery : neonProgram)(neon(url, options))));
+  const plain = isOneQuery ? oneQuery : neonProgram;
+  const program = isDrizzle ? (await import("./runtime-drizzle.ts")).typesAroundDrizzle : plain;
+  console.log(JSON.stringify(await program(neon(url, options))));
   expectExit();
 } else {
   const { default: postgres }: typeof OfPostgres = await import(

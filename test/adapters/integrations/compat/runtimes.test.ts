@@ -34,6 +34,7 @@ function answerWith(errorName: string, list: unknown = [1, 2]): object {
 }
 
 const OF_POSTGRES = answerWith("PostgresError"), OF_NEON = answerWith("NeonDbError");
+const AROUND_DRIZZLE = ["object", "string", "string"];
 const CONCURRENT = 4;
 
 describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
@@ -86,6 +87,11 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
     test("a script with neon() gets its answers, and exits", async () => {
       const { stdout, stderr } = await runScript(runtime, "neon", double.options());
       expect([JSON.parse(stdout), stderr]).toEqual([OF_NEON, ""]);
+    });
+
+    test("neon() recognises Drizzle", async () => {
+      const { stdout } = await runScript(runtime, "neon", { ...double.options(), isDrizzle: true });
+      expect(JSON.parse(stdout)).toEqual(AROUND_DRIZZLE);
     });
 
     test("a script that listens keeps running until end()", async () => {
@@ -183,6 +189,12 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
           expect(place.takeLogs()).toEqual([]);
         },
       );
+
+      // It is the last, because Drizzle changes the parsers of the isolate.
+      test("recognises Drizzle", async () => {
+        expect(await ask(place, "/", { ...double.options(), isDrizzle: true }))
+          .toEqual(AROUND_DRIZZLE);
+      });
     },
   );
 
@@ -190,6 +202,8 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
     const code = await bundleForEdge(
       `import { neon } from "../../../../adapters/integrations/compat/neon/mod.ts";
       import { neonProgram } from "./runtime-programs.ts";
+      import { typesAroundDrizzle } from "./runtime-drizzle.ts";
+      self.runDrizzle = () => typesAroundDrizzle(neon(process.env.URL)).then(JSON.stringify);
       self.run = () => neonProgram(neon(process.env.URL)).then(JSON.stringify);`,
       import.meta.dirname,
     );
@@ -199,5 +213,6 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
     });
     const request = async () => JSON.parse(await edge.evaluate("run()"));
     expect([await request(), await request()]).toEqual([OF_NEON, OF_NEON]);
+    expect(JSON.parse(await edge.evaluate("runDrizzle()"))).toEqual(AROUND_DRIZZLE);
   });
 });
