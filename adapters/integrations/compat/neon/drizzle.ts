@@ -29,23 +29,22 @@ interface Caller {
 
 let hasDrizzlesParsers = false;
 
-/** Gives a tag its member `query`, and sets Drizzle's parsers when Drizzle 0.x takes it. */
-export function defineQuery(tag: object, initial: unknown): void {
-  let query = initial;
-  function get(): unknown {
-    if (isDrizzle(callersOf(get) ?? [])) {
-      for (const type of TEXT_TYPES) types.setTypeParser(type, String);
-      hasDrizzlesParsers = true;
-    }
-    return query;
+/** Sets Drizzle's parsers when Drizzle 0.x takes the tag. It is a proxy, because test tools cannot mock a getter as a method. */
+export function watchedForDrizzle<Tag extends object>(tag: Tag): Tag {
+  return new Proxy(tag, { get: readMember });
+}
+
+function readMember(tag: object, name: string | symbol, receiver: unknown): unknown {
+  if (name === "query" && isDrizzle(callersOf(readMember) ?? [])) {
+    for (const type of TEXT_TYPES) types.setTypeParser(type, String);
+    hasDrizzlesParsers = true;
   }
-  const set = (replacement: unknown): void => void (query = replacement);
-  Object.defineProperty(tag, "query", { get, set, enumerable: true, configurable: true });
+  return Reflect.get(tag, name, receiver);
 }
 
 /** It goes by the names of methods, which minifiers keep. */
 function isDrizzle(callers: readonly Caller[]): boolean {
-  const [reader, outer] = callers.filter((one) => nameOf(one) !== "get"); // the trap of a proxy
+  const [reader, outer] = callers.filter((one) => nameOf(one) !== "get"); // the trap of another proxy
   if (reader?.isConstructor() && outer && nameOf(outer) === "createSession") return true;
   // If the application has wrapped the tag, Drizzle shows only with its first statement.
   return !hasDrizzlesParsers && callers.some((one) => nameOf(one) === "queryWithCache");
@@ -56,7 +55,7 @@ function nameOf(caller: Caller): string | undefined {
 }
 
 /** `undefined` if the runtime does not show them. */
-function callersOf(callee: () => unknown): readonly Caller[] | undefined {
+function callersOf(callee: (...given: never[]) => unknown): readonly Caller[] | undefined {
   const limit: unknown = Reflect.get(Error, "stackTraceLimit");
   const prepare: unknown = Reflect.get(Error, "prepareStackTrace");
   const trace: { stack?: unknown } = {};

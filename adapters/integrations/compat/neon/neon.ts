@@ -20,7 +20,7 @@ import { render } from "../../../../src/statement/tag/fragment.ts";
 import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
 import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
 import { clientOf, URL_PARTS } from "./clients.ts";
-import { defineQuery, queryOptions } from "./drizzle.ts";
+import { queryOptions, watchedForDrizzle } from "./drizzle.ts";
 import { halfCharacterError, toNeonError } from "./errors.ts";
 import { isMigrationLock } from "./kysely.ts";
 import { setsCaching } from "./next-cache.ts";
@@ -71,11 +71,10 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     );
     return new Statement(source, new SqlTemplate(strings, nested));
   }
-  function query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
-    return new Statement(source, { query: text, params: params ?? [] }, queryOptions(this, own));
-  }
-  defineQuery(sql, query);
   const members = {
+    query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
+      return new Statement(source, { query: text, params: params ?? [] }, queryOptions(this, own));
+    },
     unsafe: (text: string) => new UnsafeRawSql(text),
     async transaction(statements: unknown, own: Options = {}): Promise<unknown[]> {
       const list: unknown = typeof statements === "function"
@@ -89,7 +88,7 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
       return await request(source, list, own);
     },
   };
-  return Object.assign(sql, members) as never; // the options decide the type of the results
+  return watchedForDrizzle(Object.assign(sql, members)) as never; // the options decide the type of the results
 }
 
 class Statement {

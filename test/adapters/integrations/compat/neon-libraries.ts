@@ -96,13 +96,9 @@ export function drizzleProgram(tag: Tag): Program {
 }
 
 export function drizzle1Program(tag: Tag): Program {
-  const authors = pg1.pgTable("authors", {
-    id: pg1.integer().primaryKey(),
-    born: pg1.date(),
-    seen: pg1.timestamp(),
-    at: pg1.timestamp({ withTimezone: true }),
-    details: pg1.jsonb(),
-  });
+  const at = pg1.timestamp({ withTimezone: true });
+  const dates = { born: pg1.date(), seen: pg1.timestamp(), at };
+  const authors = pg1.pgTable("authors", { id: pg1.integer(), ...dates, details: pg1.jsonb() });
   const books = pg1.pgTable("books", { id: pg1.integer(), author: pg1.integer() });
   const relations = orm1.defineRelations({ authors, books }, (r) => ({
     authors: { books: r.many.books({ from: r.authors.id, to: r.books.author }) },

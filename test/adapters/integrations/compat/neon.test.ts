@@ -194,6 +194,13 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
     expect(double.requests).toBe(0);
   });
 
+  test("query is a plain property, which test tools can replace", () => {
+    expect(Object.getOwnPropertyDescriptor(neon(url), "query")).toMatchObject({
+      value: expect.any(Function),
+      writable: true,
+    });
+  });
+
   test("a detached query() runs", async () => {
     const query = Reflect.get(neon(url), "query");
     expect((await query("select 1 a", [], { fullResults: true })).rows).toEqual([{ a: 1 }]);
