@@ -31,7 +31,7 @@ let hasDrizzlesParsers = false;
 
 /** Sets Drizzle's parsers when Drizzle 0.x takes the tag. It is a proxy, because test tools cannot mock a getter as a method. */
 export function watchedForDrizzle<Tag extends object>(tag: Tag): Tag {
-  return new Proxy(tag, { get: readMember });
+  return new Proxy<Tag>(tag, { get: readMember });
 }
 
 function readMember(tag: object, name: string | symbol, receiver: unknown): unknown {
