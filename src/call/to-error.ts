@@ -145,7 +145,7 @@ function ambiguousWriteError(
     outcome.executed === "unknown" && !operation.pinnedConnection &&
     !operation.batch;
   const cause = isAnswer && facts.cause === undefined ? queryError(facts) : facts.cause;
-  const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
+  const more = isAnswer ? halfDone(operation) : afterSent(operation, outcome.kind);
   return new AmbiguousWriteError(worded(`${message} ${where}, ${more}`), { ...facts, cause });
 }
 
@@ -386,9 +386,11 @@ export function afterSent(operation: Operation, kind: OutcomeKind): string {
 }
 
 /** The same for a procedure or a script, which may have committed a part of its work before its error. */
-export const HALF_DONE: string =
-  "after it had begun: a part of its work may be committed. Check the data before you run it again. What " +
-  "does not commit by itself is undone as a whole in transaction(async (tx) => { … })";
+function halfDone(operation: Operation): string {
+  const transaction = hasOptions(operation) ? "transaction(async (tx) => { … })" : "a transaction";
+  return "after it had begun: a part of its work may be committed. Check the data before you run it again. What " +
+    `does not commit by itself is undone as a whole in ${transaction}`;
+}
 
 /** Advice after a timeout. */
 function moreTime(operation: Operation): string {

@@ -20,10 +20,6 @@ export class NeonDbError extends Error {
   override readonly name = "NeonDbError";
 }
 
-/** The last sentences of holdfast's errors that name options and methods which `neon()` lacks. */
-const CLIENT_ADVICE =
-  /\. (?:With exactlyOnce|What does not commit by itself|timeoutMs allows|Allow more connections).*/;
-
 /** Neon's proxy refuses a text with a lone surrogate, and the driver's error begins with these words. */
 export function halfCharacterError(): NeonDbError {
   const message = "could not parse the HTTP request body: a string has half of a character " +
@@ -39,10 +35,11 @@ export function toNeonError(error: unknown): unknown {
   const ofServer = serverErrorOf(error);
   const isUnanswered = ofServer === undefined &&
     !["QUERY", "PARAMETER", "NO_ENDPOINT"].includes(error.code);
-  const own = error.message.replace(CLIENT_ADVICE, "");
   const message = isUnanswered
-    ? `Error connecting to database: ${error.code === "ABORTED" ? String(error.cause) : own}`
-    : ofServer?.message ?? own;
+    ? `Error connecting to database: ${
+      error.code === "ABORTED" ? String(error.cause) : error.message
+    }`
+    : (ofServer ?? error).message;
   return Object.assign(new NeonDbError(message, { cause: error }), {
     ...pgFields(ofServer ?? {}, ofServer?.code),
     sourceError: isUnanswered ? error.cause ?? error : undefined,
