@@ -21,9 +21,11 @@ export { type ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.t
 export type * from "./types.ts";
 export { types } from "./values.ts";
 
-const USE_PG = 'Use that of "holdfast/pg", which takes connect(url) of "holdfast/neon"';
+const USE_PG =
+  'Under Drizzle use "holdfast/drizzle", and elsewhere that of "holdfast/pg". Both take connect(url) of "holdfast/neon". ' +
+  'drizzle-orm/neon-serverless would mix the transactions of a Pool of "holdfast/pg"';
 
-/** Is left out, and throws: use the `Pool` of `holdfast/pg`. */
+/** Is left out, and throws: use `holdfast/drizzle` under Drizzle, and elsewhere the `Pool` of `holdfast/pg`. */
 export const Pool: new (...config: unknown[]) => never = /* @__PURE__ */ leftOut(
   "Pool",
   USE_PG,
