@@ -11,6 +11,7 @@ import { globalsOf } from "./globals.ts";
 /** What is left to be imported. Every other entry: nothing. */
 const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./compat/neon": ["@neondatabase/serverless"],
+  "./compat/neon-serverless": ["@neondatabase/serverless"],
   "./compat/postgres": ["node:buffer", "node:module", "node:timers"],
   "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [

@@ -111,6 +111,8 @@ export interface NeonTarget {
   /** The session settings in the URL's `options`, which each HTTP request applies. `undefined` if there are none. */
   readonly startup: StartupOptions | undefined;
   readonly applicationName: string;
+  /** Further parameters of a WebSocket's login, such as `statement_timeout`. */
+  readonly loginSettings?: Readonly<Record<string, string>>;
   readonly sqlUrl: string;
   readonly webSocketUrl: string;
   readonly scalesToZero: boolean;

@@ -142,6 +142,7 @@ function clientOf(
 ): DriverClient {
   const { host, port = 5432, user, database, applicationName, options } = target;
   const client = new Client({
+    ...target.loginSettings,
     host,
     port,
     user,

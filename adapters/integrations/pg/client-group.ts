@@ -16,7 +16,8 @@ import {
 import type { LostTenant } from "./config/lost-tenant.ts";
 import { isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
-import { setTimeout } from "node:timers/promises";
+import type { PgDriver } from "./driver.ts";
+import { sleep } from "./platform.ts";
 
 /** The options that `holdfast/pg` adds to those of `pg`. */
 export interface HoldfastPgOptions {
@@ -92,6 +93,7 @@ export class ClientGroup {
   readonly request: RequestScope | undefined;
   /** Whether Workers requests share this group. If so, each request's clients are in a group created by `within()`. */
   readonly spansRequests: boolean;
+  readonly driver: PgDriver;
   readonly facts: ClientFacts;
   readonly options: GroupOptions;
   readonly usage: ConnectionUsage;
@@ -110,7 +112,13 @@ export class ClientGroup {
   readonly #readsFromPrimary: boolean;
   #reached: Promise<void> | undefined;
 
-  constructor(db: Holdfast | Session, options: GroupOptions, request?: RequestScope) {
+  constructor(
+    driver: PgDriver,
+    db: Holdfast | Session,
+    options: GroupOptions,
+    request?: RequestScope,
+  ) {
+    this.driver = driver;
     this.#db = db;
     this.request = request;
     const given = this.#nativeOf(sessionOf(db));
@@ -160,7 +168,7 @@ export class ClientGroup {
   }
 
   within(request: RequestScope): ClientGroup {
-    return new ClientGroup(this.#db, this.options, request);
+    return new ClientGroup(this.driver, this.#db, this.options, request);
   }
 
   /**
@@ -268,7 +276,7 @@ export async function repeatCancel(
   const statement = running.get(processId);
   if (statement === undefined) return;
   for (let times = 1; times <= MAX_REPEATS; times++) {
-    await setTimeout(times * PAUSE_MS, undefined, { ref: false });
+    await sleep(times * PAUSE_MS);
     if (running.get(processId) !== statement) return;
     await send("select pg_catalog.pg_cancel_backend($1)", [processId]).catch(() => undefined);
   }

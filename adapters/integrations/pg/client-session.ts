@@ -26,8 +26,9 @@ import {
   SessionLoss,
 } from "./session-loss.ts";
 import type { ClientGroup } from "./client-group.ts";
-import { type BoundStatement, nextTick, type RunResult } from "./messages.ts";
+import type { BoundStatement, RunResult } from "./messages.ts";
 import { type HoldingClient, OwnConnection } from "./own-connection.ts";
+import { nextTick } from "./platform.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { ReservedStatements, type Statement } from "./reserved-statements.ts";
 import {
@@ -107,7 +108,7 @@ export class ClientSession implements HoldingClient {
     const group = this.#group, caller = this.#caller = group.caller();
     const plan = group.session.planOf(bound.text), needs = needsOf(plan);
     const refusal = this.#tenantRefusal(plan) ?? checkPrisma(group, caller, bound.text);
-    if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal));
+    if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal, group.driver));
     // The caller's limits must not fail a `commit` or a `rollback`.
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
     if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
@@ -391,7 +392,12 @@ export class ClientSession implements HoldingClient {
       // The exact message of `pg`.
       return this.#settle?.(undefined, new Error("Query read timeout", { cause: error }));
     }
-    const thrown: Error & { position?: string } = toPgError(error, this.#failures, redactErrors);
+    const thrown: Error & { position?: string } = toPgError(
+      error,
+      this.#group.driver,
+      this.#failures,
+      redactErrors,
+    );
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
     this.#settle?.(undefined, thrown);
   };

@@ -5,24 +5,24 @@
  * @module
  */
 
-import { EventEmitter } from "node:events";
-import { clearInterval, setImmediate, setInterval } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller.ts";
 import type { ClientGroup } from "./client-group.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
-import { ChunkReader, ClientSocket, isCopyStream, runCopyStream } from "./streams.ts";
+import type { PgDriver } from "./driver.ts";
+import { clearInterval, EventEmitter, nextTick, setImmediate, setInterval } from "./platform.ts";
+import { type ClientSocket, isCopyStream } from "./socket.ts";
+import { ChunkReader } from "./cursors.ts";
 import { pgFields } from "../../shared/query-builders/pg-fields.ts";
 import { toMs } from "../../shared/query-builders/session.ts";
-import type { Source } from "./config/owned-client.ts";
+import type { Source } from "./config/source.ts";
 import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
 import {
   type BoundStatement,
   emitResult,
   emitSafely,
-  nextTick,
   RowEvents,
   type RunResult,
   throwLater,
@@ -49,10 +49,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** The SQL text of each named statement. `pg` reads and writes this record. */
   readonly parsedStatements: Record<string, string> = {};
   readonly submittedNamedStatements: Record<string, string> = {};
-  readonly stream: ClientSocket = new ClientSocket((error?: Error) => {
-    if (error !== undefined && !this.#isEnded) this.emit("error", error);
-    this.end();
-  });
+  readonly stream: ClientSocket;
   /** `pg.Client.end()` reads this flag to decide whether there is a connection to close. */
   _connecting = false;
   /** Whether the client has a `notice` listener. The client assigns this function. */
@@ -77,8 +74,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   reportLater: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
+  /** Whether `pool.query()` has checked the client out. The pool assigns this field. */
+  servesPoolQuery = false;
   /** Set by `end()` while it resets or closes the server session. */
   cleared: Promise<void> | undefined;
+  readonly #driver: PgDriver;
   readonly #join: () => Membership;
   #joined: (Membership & { readonly session: ClientSession }) | undefined;
   /** Keeps the process alive in place of a socket, until this client ends or the holdfast client is closed. */
@@ -100,9 +100,14 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   readonly #waiting: (BoundStatement & QueuedCall)[] = [];
 
   /** `join` is called at the first use, so that a client that never connects holds nothing. */
-  constructor(join: () => Membership) {
+  constructor(driver: PgDriver, join: () => Membership) {
     super();
+    this.#driver = driver;
     this.#join = join;
+    this.stream = new driver.Socket((error?: Error) => {
+      if (error !== undefined && !this.#isEnded) this.emit("error", error);
+      this.end();
+    });
   }
 
   get membership(): Membership & { readonly session: ClientSession } {
@@ -120,7 +125,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.#isEnded) return nextTick(() => this.emit("end"));
     const fail = (error: unknown): void => {
       if (this.#isEnded) return;
-      this.emit("error", toPgError(error));
+      this.emit("error", toPgError(error, this.#driver));
       this.end();
     };
     try {
@@ -172,7 +177,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   describe(): void {}
 
   sendCopyFail(reason: string): void {
-    this.stream.copyIn?.fail(reason);
+    this.stream.failCopy(reason);
   }
 
   execute({ rows }: { readonly rows?: number }): void {
@@ -208,8 +213,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   ref(keepsAlive = true): void {
     if (this.freePlace !== undefined && !this.#joined?.group.allowExitOnIdle) return;
-    if (keepsAlive) this.#keepAlive?.ref();
-    else this.#keepAlive?.unref();
+    if (keepsAlive) this.#keepAlive?.ref?.();
+    else this.#keepAlive?.unref?.();
     this.#joined?.session.own.reservation?.connection?.setRef?.(keepsAlive);
   }
 
@@ -244,6 +249,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     // At the first checkout, `connect()` has just tried to take a connection.
     if (this.#checkouts++ === 0) return undefined;
     return this.#joined?.session.own.ensureConnection();
+  }
+
+  get isLeftInTransaction(): boolean {
+    return this.servesPoolQuery && this.membership.session.transactionState !== "idle";
   }
 
   /** Called when the client is released to the pool. */
@@ -284,7 +293,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.reportLater = mustBeHeard ? undefined : reportLater;
     if (this.#isEnded) return reportLater?.(fatal);
     if (fatal !== undefined && !this.#isBusy) this.emit("errorMessage", fatal);
-    // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `streams.ts`).
+    // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `cursors.ts`).
     if (this.#chunkReader === undefined) this.end();
     else setImmediate(() => this.end());
   }
@@ -328,7 +337,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       bound.receiver = this.#rowEvents = new RowEvents(this, query);
     }
     if (!isCopy) return membership.session.start(bound, this.#settle);
-    runCopyStream(this, membership, bound, query)
+    this.stream.runCopy({ ...membership, connection: this, bound, stream: query })
       .then(this.#settle, (error: unknown) => this.#settle(undefined, error));
   }
 

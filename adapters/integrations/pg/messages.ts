@@ -9,8 +9,7 @@ import type { Field, RawRow, Result } from "../../../src/model/result.ts";
 import type { SessionSettings } from "../../../src/model/session-settings.ts";
 import type { RowReceiver, RunningStep, Transfer } from "../../../src/model/transfer.ts";
 import { pgColumns } from "../../shared/query-builders/pg-fields.ts";
-import { isFake } from "../../shared/runtimes/fake-timers.ts";
-import { AsyncResource } from "node:async_hooks";
+import { CallerContext, nextTick } from "./platform.ts";
 import { LOST } from "./to-pg-error.ts";
 
 /** A statement with its parameter values and the protocol that `pg` chose for it. */
@@ -95,18 +94,6 @@ export function emitCommand(emitter: EventEmitter, result: Emitted): void {
   emitter.emit("commandComplete", { name: "commandComplete", text });
 }
 
-/**
- * `process.nextTick` as it was when this module loaded, so that fake timers that a test installs later do not stop
- * queries.
- */
-const atLoad = Reflect.get(process, "nextTick");
-
-/** `process.nextTick` without an import of `node:process`, which opens stdin, stdout and stderr (15 ms on Node). */
-export function nextTick(callback: (...args: never[]) => unknown, ...args: unknown[]): void {
-  if (isFake(atLoad)) process.nextTick(callback, ...args);
-  else atLoad(callback, ...args);
-}
-
 /** Up to this size the rows are held back, so that the statement can still be retried (our choice). */
 const MAX_HELD_BYTES = 1_048_576;
 
@@ -116,7 +103,7 @@ export class RowEvents implements RowReceiver {
   readonly #connection: EventEmitter;
   readonly #query: Partial<EventEmitter>;
   /** The listeners must run in the caller's context, not in the context that opened the socket. */
-  readonly #caller = new AsyncResource("holdfast/pg");
+  readonly #caller = new CallerContext("holdfast/pg");
   #bytes = 0;
   /** The rows of the result that is being emitted, and the number of a script's results before it. */
   #rows: unknown[] | undefined;
@@ -134,14 +121,16 @@ export class RowEvents implements RowReceiver {
     this.step ??= step;
     // A reservation may send its first statement again, which would repeat the rows.
     if (this.step !== step) throw new Error(LOST);
-    this.#caller.runInAsyncScope(emitSafely, undefined, () => {
-      if (rows !== this.#rows) {
-        this.#emitCompleted(step);
-        this.#rows = rows;
-        emitColumns(this.#connection, { fields });
-      }
-      emitRows(this.#connection, rows.splice(0));
-    });
+    this.#caller.runInAsyncScope(() =>
+      emitSafely(() => {
+        if (rows !== this.#rows) {
+          this.#emitCompleted(step);
+          this.#rows = rows;
+          emitColumns(this.#connection, { fields });
+        }
+        emitRows(this.#connection, rows.splice(0));
+      })
+    );
   }
 
   /**

@@ -9,11 +9,12 @@ import pg from "pg";
 import type * as Pg from "pg";
 
 export type * from "pg";
-export type { ClientConfig, HoldfastConfig, PoolConfig } from "./config/resolve.ts";
+export type { ClientConfig, HoldfastConfig, PoolConfig } from "./config/config.ts";
 // oxlint-disable-next-line import/no-default-export -- as `pg` has one
 export { pg as default } from "./module.ts";
 export { type PgModule, Pool, withHoldfast } from "./module.ts";
-export { Client, type ClientOptions } from "./client.ts";
+export { Client } from "./client.ts";
+export type { ClientOptions } from "./client-class.ts";
 export type { HoldfastPgOptions } from "./client-group.ts";
 export type { PoolOptions } from "./pool.ts";
 export { type PrismaExtension, prismaSessions } from "./prisma-sessions.ts";

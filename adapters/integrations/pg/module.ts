@@ -9,9 +9,12 @@ import type * as Pg from "pg";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import { Client as OwnClient } from "./client.ts";
-import { copyConfig, isHoldfast } from "./config/resolve.ts";
-import type * as Config from "./config/resolve.ts";
-import { Pool as OwnPool, type PoolOptions } from "./pool.ts";
+import { copyConfig, isHoldfast } from "./config/config.ts";
+import type * as Config from "./config/config.ts";
+import { NODE_POSTGRES } from "./node-postgres.ts";
+import { poolClass, type PoolOptions } from "./pool.ts";
+
+const OwnPool = poolClass(NODE_POSTGRES, OwnClient);
 
 /** Inference through this type leaves a property optional, but takes `undefined` out of its type. */
 type OrUndefined<T> = { [Name in keyof T]: T[Name] | undefined };

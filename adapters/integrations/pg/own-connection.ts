@@ -8,8 +8,6 @@
  * @module
  */
 
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   clientFailure,
   diedIdle,
@@ -29,6 +27,7 @@ import type { CloseReason } from "../../../src/model/connection-event.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { hasEffects } from "../../../src/statement/session/code.ts";
 import type { ClientGroup } from "./client-group.ts";
+import { clearTimeout, setImmediate, setTimeout, sleep } from "./platform.ts";
 import type { SessionListener } from "./session-loss.ts";
 import { AppliedSettings } from "./settings/applied-settings.ts";
 import type { CarriedSettings } from "./settings/carried-settings.ts";
@@ -189,7 +188,7 @@ export class OwnConnection extends LeaseOwner {
   async #takeEarly(opened?: Promise<void>): Promise<void> {
     const { session, options: { connectionTimeoutMillis } } = this.#group;
     const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
-    if (opened) await Promise.race([opened, sleep(timeoutMs, undefined, { ref: false })]);
+    if (opened) await Promise.race([opened, sleep(timeoutMs)]);
     if (!session.isIdleInDoubt && this.takeAny()) return;
     const reservation = await session.reserve({ timeoutMs }), { endpoint, lease } = reservation;
     if (endpoint && lease && !this.lease && !this.isBusy) this.take(endpoint, lease);
@@ -209,7 +208,10 @@ export class OwnConnection extends LeaseOwner {
       // A running statement reports the loss itself.
       if (error === undefined || this.reservation !== reservation || this.isBusy) return;
       if (!this.state.isNeeded) this.unreserve();
-      else this.#client.lostState(error, toFatalError(reservation.idleFailure, error));
+      else {this.#client.lostState(
+          error,
+          toFatalError(reservation.idleFailure, error, this.#group.driver),
+        );}
     });
     return this.reservation = reservation;
   }
@@ -321,7 +323,10 @@ export class OwnConnection extends LeaseOwner {
     // Report a dead connection now. The reservation would do so only after the pool has handed the client out again.
     if (this.lease?.connection.usable === false && state.isPresent) {
       const error = new Error(LOST);
-      return this.#client.lostState(error, toFatalError(this.lease.connection.endedBy, error));
+      return this.#client.lostState(
+        error,
+        toFatalError(this.lease.connection.endedBy, error, this.#group.driver),
+      );
     }
     if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
       const native = { protocol: "unnamed" } as const;
@@ -351,7 +356,8 @@ export class OwnConnection extends LeaseOwner {
   /** Reports the known state that ends with the connection, or records the names that may have left state. */
   #noteLoss(endpoint: HealthEndpoint, endedBy: Failure | undefined): void {
     const { state, running } = this;
-    const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
+    const error = diedIdle(endpoint, endedBy)("no"),
+      fatal = toFatalError(endedBy, error, this.#group.driver);
     if (state.isPresent && !this.reservation) {
       this.mayHaveLost([], error, fatal);
       this.#hasLostState = true;
@@ -430,7 +436,7 @@ export class OwnConnection extends LeaseOwner {
     this.unreserve();
     // Wait for the catalog lookup about a lost lock, because ending the client may close the holdfast client that runs
     // it.
-    if (watching) return Promise.race([watching, sleep(RETRY_MS, undefined, { ref: false })]);
+    if (watching) return Promise.race([watching, sleep(RETRY_MS)]);
     return this.lease && this.#group.session.keep(this.#freeWhenIdle());
   }
 
@@ -452,13 +458,13 @@ export class OwnConnection extends LeaseOwner {
   /** Asks the catalog whether a lock or LISTEN was lost, and tells the client, which may never send another statement. */
   async #watchLoss(): Promise<void> {
     const { session, catalog } = this.#group, { possibleLoss: loss, isBusy } = this;
-    await sleep(0, undefined, { ref: false });
+    await sleep(0);
     while (loss && this.possibleLoss && !session.client.closed) {
       const effects = await catalog.lookUp(loss.names);
       // A loss during a statement may come from a timeout. Only a lost lock or LISTEN then justifies an `error` event.
       if (!isBusy || effects?.locks) this.#judge(loss, effects);
       if (effects !== undefined) return;
-      await sleep(RETRY_MS, undefined, { ref: false });
+      await sleep(RETRY_MS);
     }
   }
 

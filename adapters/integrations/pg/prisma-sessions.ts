@@ -6,11 +6,11 @@
  * @module
  */
 
-import { setImmediate } from "node:timers/promises";
 import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { type ClientGroup, factsOf } from "./client-group.ts";
+import { setImmediate } from "./platform.ts";
 
 /** A Prisma client extension, to be passed to `prisma.$extends()`. */
 export interface PrismaExtension {
@@ -47,7 +47,7 @@ export function prismaSessions(db: Holdfast): PrismaExtension {
       const session = db["~sessionOfTools"];
       const { settings } = session["~defaults"];
       if (settings !== undefined) separatedInPrisma.add(settings);
-      if (!turns.has(session)) turns.set(session, setImmediate().then(() => turns.delete(session)));
+      if (!turns.has(session)) turns.set(session, nextTurn().then(() => turns.delete(session)));
       await turns.get(session);
       return await query(args);
     },
@@ -68,6 +68,10 @@ export function prismaSessions(db: Holdfast): PrismaExtension {
   };
   Object.defineProperty(extend, "name", { value: name, enumerable: true });
   return Object.assign(extend, { query: hooks });
+}
+
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Marks a request handler, because an application may extend one client in each request. */

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { setImmediate } from "node:timers";
 import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
 import { UsageError } from "../../../src/errors.ts";
 import type { Answer, RawRow } from "../../../src/model/result.ts";
@@ -14,6 +13,7 @@ import type { ClientGroup } from "./client-group.ts";
 import type { BoundStatement, RunResult } from "./messages.ts";
 import type { OwnConnection } from "./own-connection.ts";
 import { needsOf, type SessionNeeds } from "./state/needs.ts";
+import { setImmediate } from "./platform.ts";
 
 /** A statement of the client, with the analysis of its text. */
 export interface Statement {

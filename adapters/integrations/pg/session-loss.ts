@@ -5,13 +5,13 @@
  * @module
  */
 
-import { setImmediate } from "node:timers";
 import { keepListener } from "../../../src/entries/native-session.ts";
 import { isHoldfastError } from "../../../src/errors.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
 import { commandResult, type RawStatementResult } from "./messages.ts";
 import { isTimeout } from "./to-pg-error.ts";
+import { setImmediate } from "./platform.ts";
 
 export const LOCKS_ENDED: string =
   "holdfast/pg: a timeout or an abort has closed a client's connection, so its advisory locks and LISTENs have ended. " +

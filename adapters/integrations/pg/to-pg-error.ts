@@ -4,11 +4,10 @@
  * @module
  */
 
-import { constants } from "node:os";
-import pg from "pg";
 import { type HoldfastError, isHoldfastError, type QueryError } from "../../../src/errors.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-fields.ts";
+import type { PgDriver } from "./driver.ts";
 
 /** The exact message of `pg` for a lost connection, because libraries match on it. */
 export const LOST = "Connection terminated unexpectedly";
@@ -21,33 +20,39 @@ export const LOST = "Connection terminated unexpectedly";
  */
 export function toPgError(
   error: unknown,
+  driver: PgDriver,
   failures: readonly Failure[] = [],
   redacts = false,
 ): Error {
   if (!isHoldfastError(error)) return error instanceof Error ? error : new Error(String(error));
   if (error.sqlState === undefined) {
-    return error.networkCode === undefined ? error : systemError(error, error.networkCode);
+    return error.networkCode === undefined ? error : systemError(error, error.networkCode, driver);
   }
   const reported = failures.findLast(({ code }) => code === error.sqlState);
   const isUnredacted = reported !== undefined && !redacts;
   const report = isUnredacted ? reported.report : { ...reported?.report, ...redactedReport(error) };
   const message = isUnredacted ? reported.message : (queryErrorIn(error) ?? error).message;
-  return databaseError(message, error.sqlState, report, error);
+  return databaseError({ message, code: error.sqlState, report }, error, driver);
 }
 
 /** Returns the error with which the server ended an idle session, or `undefined` if the server sent no error. */
-export function toFatalError(failure: Failure | undefined, cause: Error): Error | undefined {
+export function toFatalError(
+  failure: Failure | undefined,
+  cause: Error,
+  driver: Pick<PgDriver, "DatabaseError">,
+): Error | undefined {
   if (failure?.origin !== "server") return undefined;
-  return databaseError(failure.message, failure.code, failure.report, cause);
+  return databaseError(failure, cause, driver);
 }
 
 function databaseError(
-  message: string,
-  code: string | undefined,
-  report: PartialServerReport | undefined,
+  { message, code, report }: Pick<Failure, "message" | "code"> & {
+    readonly report?: PartialServerReport | undefined;
+  },
   cause: Error,
+  { DatabaseError }: Pick<PgDriver, "DatabaseError">,
 ): Error {
-  const error = new pg.DatabaseError(message, message.length, "error");
+  const error = new DatabaseError(message, message.length, "error");
   return Object.assign(error, pgFields({ severity: "ERROR", ...report }, code), { cause });
 }
 
@@ -81,9 +86,9 @@ const SYSTEM_CODES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Creates an error shaped like a Node socket error. Prisma's adapter requires `code`, `errno` and `syscall`. */
-function systemError(error: HoldfastError, networkCode: string): Error {
+function systemError(error: HoldfastError, networkCode: string, { errno }: PgDriver): Error {
   const code = SYSTEM_CODES.get(networkCode) ?? networkCode;
-  const number = (constants.errno as Readonly<Record<string, number | undefined>>)[code];
+  const number = errno[code];
   return Object.assign(new Error(error.message, { cause: error }), {
     code,
     ...(number === undefined ? undefined : { errno: -number }),

@@ -13,9 +13,9 @@ export interface NeonConfig {
   /** Replaces the global `fetch`. */
   // oxlint-disable-next-line typescript/no-explicit-any -- each runtime and library declares its own `fetch`
   fetchFunction: any;
-  /** A function in this field gets the types of its parameters. It has no effect. */
+  /** The proxy of a `Pool` or a `Client`, without a scheme, or a function that makes it of the database's address. */
   wsProxy?: string | ((host: string, port: number | string) => string) | undefined;
-  /** The settings of WebSockets have no effect, because `neon()` opens none. */
+  /** The driver's other settings are for a `Pool` or a `Client`, because `neon()` opens no WebSocket. */
   [setting: string]: unknown;
 }
 

@@ -21,14 +21,17 @@ export { type ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.t
 export type * from "./types.ts";
 export { types } from "./values.ts";
 
-const USE_PG =
-  'Under Drizzle use "holdfast/drizzle", and elsewhere that of "holdfast/pg". Both take connect(url) of "holdfast/neon". ' +
-  'drizzle-orm/neon-serverless would mix the transactions of a Pool of "holdfast/pg"';
+const OTHER_ENTRY =
+  'Change the import to "holdfast/compat/neon-serverless", and keep the package @neondatabase/serverless. Under Drizzle ' +
+  'use that or "holdfast/drizzle": drizzle-orm/neon-serverless mixes the transactions of any other pool';
 
-/** Is left out, and throws: use `holdfast/drizzle` under Drizzle, and elsewhere the `Pool` of `holdfast/pg`. */
+/** Throws: import it from `holdfast/compat/neon-serverless`. This entry has to load without Neon's package. */
 export const Pool: new (...config: unknown[]) => never = /* @__PURE__ */ leftOut(
-  "Pool",
-  USE_PG,
+  "Pool in this entry",
+  OTHER_ENTRY,
 ) as never;
-/** Is left out, and throws: use the `Client` of `holdfast/pg`. */
-export const Client: typeof Pool = /* @__PURE__ */ leftOut("Client", USE_PG) as never;
+/** Throws: import it from `holdfast/compat/neon-serverless`. */
+export const Client: typeof Pool = /* @__PURE__ */ leftOut(
+  "Client in this entry",
+  OTHER_ENTRY,
+) as never;

@@ -5,14 +5,15 @@
  * @module
  */
 
-import type { NativeSession } from "../../../../src/entries/native-session.ts";
-import { accountOf } from "../../../shared/postgres/config/environment.ts";
 import { isTransactionOrReserved } from "../../../shared/query-builders/session.ts";
+import type { ClientGroup } from "../client-group.ts";
 
 const FIELDS = ["host", "port", "database", "user"] as const;
 
 /** The address of the primary, or else of the first endpoint. Fields that the connector does not report are `undefined`. */
-function addressOf({ client }: NativeSession): Record<typeof FIELDS[number], unknown> {
+function addressOf(
+  { session: { client }, driver }: ClientGroup,
+): Record<typeof FIELDS[number], unknown> {
   const endpoints = [...client.endpoints.values()];
   const endpoint = endpoints.find(({ member }) => member.role === "primary") ?? endpoints[0];
   const { hosts = [], user, database } = endpoint?.connector.serverAddress ?? {};
@@ -22,18 +23,18 @@ function addressOf({ client }: NativeSession): Record<typeof FIELDS[number], unk
   return {
     host,
     port: port === undefined ? undefined : Number(port),
-    database: database || (user && accountOf({ user, password: undefined }, database).database),
+    database: database || (user && driver.defaultDatabase(user)),
     user,
   };
 }
 
 /** Makes the address fields of `target` follow a failover. A value that is assigned later replaces its field. */
-export function reportAddress(target: object, session: NativeSession): void {
+export function reportAddress(target: object, group: ClientGroup): void {
   for (const name of FIELDS) {
     Object.defineProperty(target, name, {
       configurable: true,
       enumerable: true,
-      get: () => addressOf(session)[name],
+      get: () => addressOf(group)[name],
       set(this: object, value: unknown) {
         // Ignore the defaults that the constructor of `pg.Client` assigns. It assigns them before it sets `connection`.
         if (this !== target && !("connection" in this)) return;

@@ -15,13 +15,15 @@ import { CREDENTIALS_FAILED, Failure } from "../../../../src/model/failure.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 import { detailsOfFailure } from "../../../../src/outcomes/error-details.ts";
 import { constants } from "node:os";
+import pg from "pg";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { Logins } from "../../../connectors/postgres/connector/logins.ts";
 import { LOST, toFatalError } from "../to-pg-error.ts";
-import { passwordOf, type Resolved, type Server } from "./resolve.ts";
+import type { Resolved, Server } from "./config.ts";
+import { passwordOf } from "./resolve.ts";
 import { isIP, type Socket } from "node:net";
 import { addressesOf, isKnownToScaleToZero } from "../../../shared/postgres/config/addresses.ts";
 import { isHyperdriveHost, warnOfCache } from "../../../shared/postgres/config/hyperdrive.ts";
@@ -263,7 +265,7 @@ function toConnectError(failure: Failure, { host, port }: Resolved): Error {
   }
   // The driver's message for a TLS error recommends options that a configuration of `pg` does not have.
   const message = tlsMessages.get(failure) ?? failure.message;
-  return toFatalError(failure, cause) ?? error(message, { code: failure.code });
+  return toFatalError(failure, cause, pg) ?? error(message, { code: failure.code });
 }
 
 /**

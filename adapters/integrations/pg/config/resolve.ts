@@ -5,57 +5,14 @@
  * @module
  */
 
-import type { ConnectionOptions } from "node:tls";
 import pg from "pg";
 import { OptionError } from "../../../../src/errors.ts";
-import type { Holdfast } from "../../../../src/holdfast.ts";
-import type { Session } from "../../../../src/session.ts";
 import { createHash } from "node:crypto";
-import type { ClientOptions } from "../../../connectors/postgres/connect.ts";
-import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
-import type { HoldfastPgOptions } from "../client-group.ts";
 import { configKey } from "../../../shared/query-builders/config-key.ts";
+import { type ClientConfig, copyConfig, type Resolved, type Server } from "./config.ts";
 
 /** Read once, because an application may replace `pg.Client` with our subclass. */
 export const PgClient: typeof pg.Client = pg.Client;
-
-/** The members of a `pg.Client` that hold its resolved configuration. */
-export interface Resolved {
-  readonly host: string;
-  readonly port: number;
-  readonly user: string | undefined;
-  readonly database: string | undefined;
-  readonly password: unknown;
-  readonly ssl: boolean | ConnectionOptions;
-  readonly sslNegotiation?: string | undefined;
-  readonly replication?: unknown;
-  readonly connectionParameters: { query_timeout?: number | string | false };
-  getStartupConf(): Record<string, string>;
-}
-
-/** One server's configuration, as given and as resolved. */
-export interface Server {
-  readonly config: ClientConfig;
-  readonly resolved: Resolved;
-}
-
-/** Whether the first argument of `Pool` or `Client` is a holdfast client or session. */
-export function isHoldfast(given: unknown): given is Holdfast | Session {
-  return typeof given === "object" && given !== null && "reserve" in given &&
-    "transaction" in given;
-}
-
-/** Fields that a spread can miss: pg-pool and Knex hide the password, and a class may have getters. */
-const FIELDS = ["connectionString", "host", "port", "database", "user", "password", "ssl"] as const;
-
-export function copyConfig<Config extends ClientConfig>(
-  given: string | Config | undefined,
-): Config {
-  if (typeof given === "string") return { connectionString: given } as Config;
-  const copy = { ...given } as Config;
-  for (const name of FIELDS) if (given?.[name] !== undefined) Reflect.set(copy, name, given[name]);
-  return copy;
-}
 
 /** Resolves a configuration without connecting. Throws the errors of the constructor of `pg.Client`. */
 export function resolve(given: ClientConfig): Server {
@@ -161,29 +118,4 @@ export function sharingKey(server: Server): string {
 
 function keyOf(parts: readonly unknown[]): string {
   return createHash("sha256").update(configKey(parts)).digest("base64");
-}
-
-/** The field `holdfast` of a configuration: replicas, and the options of `connect()`. */
-export interface HoldfastConfig
-  extends
-    Omit<ClientOptions, "fresh">,
-    Pick<HoldfastPgOptions, "prepare" | "redactErrors">,
-    Pick<PostgresOptions, "scalesToZero"> {
-  /**
-   * The replicas, as connection strings or configurations of `pg`. Each must name its host, and takes from the primary
-   * what it leaves out. `readPreference` decides whether reads go there.
-   */
-  readonly replicas?: readonly (string | pg.ClientConfig | undefined)[];
-}
-
-/** The configuration of a `pg.Client`. */
-export interface ClientConfig extends pg.ClientConfig {
-  /** Replicas and holdfast's options. */
-  holdfast?: HoldfastConfig | undefined;
-}
-
-/** The configuration of a `pg.Pool`. */
-export interface PoolConfig extends pg.PoolConfig {
-  /** Replicas and holdfast's options. */
-  holdfast?: HoldfastConfig | undefined;
 }

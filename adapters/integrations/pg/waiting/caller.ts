@@ -5,21 +5,21 @@
  * @module
  */
 
-import { AsyncResource } from "node:async_hooks";
 import type { NativeSession } from "../../../../src/entries/native-session.ts";
 import { AbortedError, DeadlineError } from "../../../../src/errors.ts";
 import type { ClientGroup } from "../client-group.ts";
+import { CallerContext } from "../platform.ts";
 
 const CONTEXT: unique symbol = Symbol("context");
 
 /** An entry in a queue of `pg`: a pending checkout or query. */
 export interface QueuedCall {
-  [CONTEXT]?: AsyncResource | undefined;
+  [CONTEXT]?: CallerContext | undefined;
 }
 
 /** Stores the current asynchronous context on the queue entry, unless the entry already has a context. */
 export function captureContext(entry: QueuedCall | undefined): void {
-  if (entry !== undefined) entry[CONTEXT] ??= new AsyncResource("holdfast/pg");
+  if (entry !== undefined) entry[CONTEXT] ??= new CallerContext("holdfast/pg");
 }
 
 /** Calls `serve` in the context stored on the queue entry, or in the current context if none was stored. */

@@ -127,18 +127,19 @@ export class Checkouts {
     const removeAllIdle = (): void => {
       for (const idle of pool._idle.slice()) this.removeIdle(idle.client);
     };
-    pool.on("release", () => {
+    // Neon's pool takes a call of `on()` for a listener of the application.
+    pool.prependListener("release", () => {
       client.suspension?.onPause.add(removeAllIdle);
       client.suspension?.noteCall();
     });
-    pool.on("remove", () => {
+    pool.prependListener("remove", () => {
       if (pool.totalCount === 0) client.suspension?.onPause.delete(removeAllIdle);
     });
     const attach = (event: unknown): void => {
       if (event === "release") suspensionOf(client)?.attach(pool.options.idleTimeoutMillis);
     };
     if (pool.listenerCount("release") > 2) attach("release");
-    (pool as NodeJS.EventEmitter).on("newListener", attach);
+    (pool as NodeJS.EventEmitter).prependListener("newListener", attach);
   }
 
   get #now(): number {

@@ -6,7 +6,6 @@ import {
   neon,
   neonConfig,
   NeonDbError,
-  Pool,
   types,
 } from "../../../../adapters/integrations/compat/neon/mod.ts";
 import { findHoldfastError, type Holdfast } from "../../../../mod.ts";
@@ -188,7 +187,6 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
       "rights of the password",
     ],
     ["a token beside a client", () => neon(client(), { authToken: "a" })`select 1`, "connect()"],
-    ["Pool", () => new Pool(), "holdfast/pg"],
   ])("%s is refused with advice, and nothing is sent", async (_, work, advice) => {
     await expect(async () => await work()).rejects.toThrow(advice);
     expect(double.requests).toBe(0);
