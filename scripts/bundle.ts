@@ -145,7 +145,9 @@ async function chunksOf(folder: string): Promise<NonNullable<OutputOptions["code
   const ofMain = await modulesUsedBy(join(folder, "mod.js"));
   const ofDriver = await modulesUsedBy(join(folder, "adapters/connectors/postgres/mod.js"));
   const ofPostgresJs = await modulesUsedBy(join(folder, "adapters/connectors/postgres-js/mod.js"));
-  const neon = join(folder, "adapters/connectors/neon", sep);
+  // Only the entries for Neon and for `pg` share these.
+  const apart = ["connectors/neon", "integrations/compat/neon", "integrations/pg"]
+    .map((part) => join(folder, "adapters", part, sep));
   const portable = (name: string) => (id: string, graph: ChunkingContext) =>
     isPortable(id, graph) ? name : null;
   return {
@@ -156,8 +158,11 @@ async function chunksOf(folder: string): Promise<NonNullable<OutputOptions["code
       { name: "type-map", test: (id) => ofDriver.has(id) && ofPostgresJs.has(id), priority: 3 },
       { name: "postgres", test: (id) => ofDriver.has(id), minShareCount: 2, priority: 2 },
       { name: "main", test: (id) => ofMain.has(id), priority: 1 },
-      // Only `holdfast/neon` and `holdfast/compat/neon` share that connector.
-      { name: portable("shared"), test: (id) => !id.startsWith(neon), minShareCount: 2 },
+      {
+        name: portable("shared"),
+        test: (id) => !apart.some((part) => id.startsWith(part)),
+        minShareCount: 2,
+      },
     ],
   };
 }

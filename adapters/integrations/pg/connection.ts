@@ -232,6 +232,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.removeAllListeners("errorMessage").removeAllListeners("dataRow");
     this.#leaveGroup?.();
     const ended = (): void => {
+      // The copy of `pg` in Neon's driver would wait in a later `end()` for an event that has passed.
+      this._connecting = false;
       clearInterval(this.#keepAlive);
       for (const event of ["end", "close"]) this.stream.emit(event);
       this.emit("end");

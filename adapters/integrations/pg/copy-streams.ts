@@ -83,11 +83,6 @@ export class CopySocket extends ClientSocket {
   #unread: Buffer[] = [];
   #onRead: (() => void)[] = [];
 
-  constructor(destroy: () => void) {
-    super(destroy);
-    this.reset();
-  }
-
   override runCopy(job: CopyJob): Promise<[]> {
     return runCopyStream(this, job);
   }

@@ -38,6 +38,8 @@ export class ClientSocket extends EventEmitter {
   constructor(destroy: () => void) {
     super();
     this.destroy = destroy;
+    // pg-copy-streams expects the listener that `pg` adds.
+    this.on("data", () => {});
   }
 
   ref(): void {}

@@ -82,11 +82,15 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
   }
 }
 
+/** Kysely's types ask that `connect()` of a pool's client resolves to the client, and the driver's do not say so. */
+type NewPool = { Client: new (config?: ClientConfig) => NewClient } & Pool;
+type NewClient = { connect(): Promise<NewClient> } & Client;
+
 /** An instance of `Pool`. */
 export type Pool = driver.Pool;
 /** The driver's `Pool`, with holdfast's retries and waits. It also takes a holdfast client or a session. */
 export const Pool: {
   readonly prototype: Pool;
-  new (config?: PoolConfig): Pool;
-  new (db: Holdfast | Session, options?: PoolConfig): Pool;
+  new (config?: PoolConfig): NewPool;
+  new (db: Holdfast | Session, options?: PoolConfig): NewPool;
 } = NeonPool as never;

@@ -30,6 +30,12 @@ class Client extends driver.Client {
     }
   }
 
+  /** Resolves to the client, as in later releases of `pg`. */
+  override connect(...args: unknown[]): never {
+    const connected = super.connect(...args as []) as Promise<void> | undefined;
+    return connected?.then(() => this) as never;
+  }
+
   override get neonConfig(): driver.neonConfig {
     return this.#settings as driver.neonConfig;
   }

@@ -1,7 +1,7 @@
 /** A server behind Neon's stand-in, for the driver and for its drop-in. */
 
 import * as driver from "@neondatabase/serverless";
-import { afterAll, beforeAll, beforeEach } from "vitest";
+import { afterAll, beforeAll, beforeEach, onTestFinished } from "vitest";
 import { neonConfig } from "../../../../../adapters/integrations/compat/neon-serverless/mod.ts";
 import { type Cluster, startCluster } from "../../../../support/cluster/mod.ts";
 import { type Double, startDouble } from "../../../connectors/neon/double.ts";
@@ -29,11 +29,12 @@ export function ground(): Ground {
       pipelineConnect: false,
       poolQueryViaFetch: false,
     });
-    return () => {
+    // Registered first, so that it runs after the test has ended its pools.
+    onTestFinished(() => {
       for (const name of Object.keys(neonConfig)) delete neonConfig[name];
       Object.assign(neonConfig, before);
       return double.close();
-    };
+    });
   });
   return place;
 }

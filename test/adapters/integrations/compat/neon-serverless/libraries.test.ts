@@ -11,7 +11,8 @@ import { failureOf } from "../statements.ts";
 import { ground } from "./ground.ts";
 import { type Entry, LIBRARIES, type Shop } from "./libraries.ts";
 
-const DRIVER: Entry = { Pool: driver.Pool, prismaAdapter: (factory) => factory };
+/** The driver's own types do not satisfy Kysely. */
+const DRIVER: Entry = { Pool: driver.Pool as never, prismaAdapter: (factory) => factory };
 const IDS = [1, 2, 3, 4, 5, 6];
 
 describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster() ?? ""}`, () => {
@@ -29,7 +30,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
       const migrated = [await shop.migrate(folder), await shop.migrate(folder)];
       const answer = await work(shop);
       await shop.end();
-      const reader = new driver.Client(connectionString);
+      const reader = new dropIn.Client(connectionString);
       await reader.connect();
       const { rows } = await reader.query("select id from orders order by id");
       await reader.end();
@@ -70,7 +71,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
         await primary.stop();
         await until(() => double.open === 0, { what: "the WebSockets are closed" });
         // The driver's pool has to hear of that, or a call fails with an unhandled error event.
-        await failureOf(new driver.Client(place.connectionString).connect());
+        await failureOf(new driver.Client(place.connectionString).on("error", () => {}).connect());
         const retried = double.sockets + IDS.length + 3, succeeded: number[] = [];
         let isSettled = false;
         const calls = Promise.allSettled(IDS.map(async (id) => {

@@ -19,7 +19,7 @@ import type * as DropIn from "../../../../../adapters/integrations/compat/neon-s
 
 /** The driver or its drop-in. */
 export interface Entry {
-  readonly Pool: new (config: { connectionString: string }) => DropIn.Pool;
+  readonly Pool: typeof DropIn.Pool;
   readonly prismaAdapter: (factory: PrismaNeon) => PrismaNeon;
 }
 
@@ -47,7 +47,7 @@ function write(file: string, text: string): void {
   writeFileSync(file, text);
 }
 
-function poolOf({ Pool }: Entry, connectionString: string): DropIn.Pool {
+function poolOf({ Pool }: Entry, connectionString: string): InstanceType<Entry["Pool"]> {
   return new Pool({ connectionString }).on("error", () => {});
 }
 

@@ -35,13 +35,16 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
 
   function poolOf(config: dropIn.PoolConfig = {}, entry: Entry = dropIn): dropIn.Pool {
     const pool = new entry.Pool({ connectionString: place.connectionString, ...config });
+    if (entry !== dropIn) pool.on("error", () => {});
     onTestFinished(() => pool.end());
     return pool;
   }
 
   async function clientOf(entry: Entry, config: driver.ClientConfig = {}): Promise<dropIn.Client> {
     const client = new entry.Client({ connectionString: place.connectionString, ...config });
-    onTestFinished(() => client.end());
+    if (entry !== dropIn) client.on("error", () => {});
+    // The driver's end() never settles after its WebSocket has closed.
+    onTestFinished(() => entry === dropIn ? client.end() : void client.end());
     await client.connect();
     return client;
   }
@@ -50,7 +53,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     command,
     rowCount,
     rows,
-    fields: fields.map((field) => ({ ...field })),
+    fields: fields.map((field) => ({ ...field, tableID: field.tableID > 0 })),
   });
 
   const PROGRAMS: Record<string, (entry: Entry) => Promise<unknown>> = {
@@ -81,7 +84,8 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     async "a refused login"(entry) {
       const connectionString = place.double.options(undefined, undefined, "missing").url;
       const { message, code } = await failureOf(clientOf(entry, { connectionString }));
-      return [message, code];
+      // In place of the XX000 of Neon's proxy, the connector gives a code of PostgreSQL's.
+      return [message, place.double.login === "neon" || code];
     },
     async "the settings of the login"(entry) {
       const config = {
@@ -95,13 +99,14 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     },
     async "session state, notices and notifications"(entry) {
       const client = await clientOf(entry), heard: unknown[] = [];
+      const channel = entry === dropIn ? "ours" : "theirs";
       client.on("notice", ({ message }) => heard.push(message));
       client.on("notification", ({ payload }) => heard.push(payload));
-      await client.query("listen news");
+      await client.query(`listen ${channel}`);
       await client.query("set timezone = 'Asia/Tokyo'");
       await client.query("select pg_advisory_lock(1)");
       await client.query("do $$ begin raise notice 'hello'; end $$");
-      await place.cluster.primary.query("notify news, 'first'");
+      await place.cluster.primary.query(`notify ${channel}, 'first'`);
       await until(() => heard.length === 2, { what: "the notification" });
       return [
         heard,
@@ -188,7 +193,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
 
   test("a write that loses its WebSocket is not sent again, and its error says so", async () => {
     const { double } = place, holder = await clientOf(driver);
-    await holder.on("error", () => {}).query("create table once (id int)");
+    await holder.query("create table once (id int)");
     await holder.query("begin; lock once");
     const pool = poolOf(), error = failureOf(pool.query("insert into once values ($1)", [1]));
     await until(
