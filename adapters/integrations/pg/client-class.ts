@@ -123,8 +123,8 @@ function adopt(
   const connection = client.connection as unknown as ClientConnection;
   const { replication, connectionParameters } = client as unknown as Resolved;
   if (given !== undefined) {
-    if (Object.hasOwn(client, "host")) reportAddress(client, given.group);
-    reportAddress(connectionParameters, given.group);
+    if (Object.hasOwn(client, "host")) reportAddress(client, given.group.session, driver);
+    reportAddress(connectionParameters, given.group.session, driver);
   } else if (replication || (config.stream && typeof config.stream !== "function")) {
     // The replication protocol and a socket given as `stream` can be neither routed nor retried, so such a client gets a
     // real connection of `pg`.

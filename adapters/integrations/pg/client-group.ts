@@ -14,9 +14,8 @@ import {
   type RequestScope,
 } from "../../../src/entries/native-session.ts";
 import type { LostTenant } from "./config/lost-tenant.ts";
-import { isUsageError } from "./to-pg-error.ts";
+import { type DriverErrors, isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
-import type { PgDriver } from "./driver.ts";
 import { sleep } from "./platform.ts";
 
 /** The options that `holdfast/pg` adds to those of `pg`. */
@@ -93,7 +92,7 @@ export class ClientGroup {
   readonly request: RequestScope | undefined;
   /** Whether Workers requests share this group. If so, each request's clients are in a group created by `within()`. */
   readonly spansRequests: boolean;
-  readonly driver: PgDriver;
+  readonly driver: DriverErrors;
   readonly facts: ClientFacts;
   readonly options: GroupOptions;
   readonly usage: ConnectionUsage;
@@ -113,7 +112,7 @@ export class ClientGroup {
   #reached: Promise<void> | undefined;
 
   constructor(
-    driver: PgDriver,
+    driver: DriverErrors,
     db: Holdfast | Session,
     options: GroupOptions,
     request?: RequestScope,

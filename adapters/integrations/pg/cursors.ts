@@ -8,14 +8,7 @@ import type { Answer } from "../../../src/model/result.ts";
 import { SqlCursor } from "../../../src/streaming/sql-cursor.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { ClientSession } from "./client-session.ts";
-import {
-  type BoundStatement,
-  emitColumns,
-  emitCommand,
-  emitRows,
-  emitSafely,
-  type RawStatementResult,
-} from "./messages.ts";
+import { type BoundStatement, emitColumns, emitCommand, emitRows, emitSafely } from "./messages.ts";
 import { type EventEmitter, nextTick, setImmediate } from "./platform.ts";
 
 const IDLE_TIMEOUT = "idle_in_transaction_session_timeout";

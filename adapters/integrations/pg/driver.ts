@@ -9,14 +9,12 @@ import type pg from "pg";
 import type { ClientConfig, Server } from "./config/config.ts";
 import type { Source } from "./config/source.ts";
 import type { ClientSocket } from "./socket.ts";
+import type { DriverErrors } from "./to-pg-error.ts";
 
-export interface PgDriver {
+export interface PgDriver extends DriverErrors {
   readonly Pool: typeof pg.Pool;
   readonly Client: typeof pg.Client;
-  readonly DatabaseError: typeof pg.DatabaseError;
   readonly Socket: typeof ClientSocket;
-  /** The numbers of the system's error codes. */
-  readonly errno: Readonly<Record<string, number | undefined>>;
   /** The database of a login that names none. */
   defaultDatabase(user: string): string;
   /** Resolves a configuration without connecting. Throws the errors of the constructor of `Client`. */

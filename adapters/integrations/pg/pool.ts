@@ -96,9 +96,9 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       if (isHoldfast(first)) {
         warnOfIgnored(options, "Pool");
         this.options.Client = Client;
-        const { group } = this.#start({ db: first, options });
+        const { session } = this.#start({ db: first, options }).group;
         // On the prototype, because V8 makes an object slow whose own properties are redefined.
-        for (const one of [this.options, Client.prototype]) reportAddress(one, group);
+        for (const one of [this.options, Client.prototype]) reportAddress(one, session, driver);
       } else this.#server = new PoolServer(driver, this.options);
     }
 

@@ -4,10 +4,17 @@
  * @module
  */
 
+import type pg from "pg";
 import { type HoldfastError, isHoldfastError, type QueryError } from "../../../src/errors.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-fields.ts";
-import type { PgDriver } from "./driver.ts";
+
+/** What the errors of a driver are made of. */
+export interface DriverErrors {
+  readonly DatabaseError: typeof pg.DatabaseError;
+  /** The numbers of the system's error codes. */
+  readonly errno: Readonly<Record<string, number | undefined>>;
+}
 
 /** The exact message of `pg` for a lost connection, because libraries match on it. */
 export const LOST = "Connection terminated unexpectedly";
@@ -20,7 +27,7 @@ export const LOST = "Connection terminated unexpectedly";
  */
 export function toPgError(
   error: unknown,
-  driver: PgDriver,
+  driver: DriverErrors,
   failures: readonly Failure[] = [],
   redacts = false,
 ): Error {
@@ -39,7 +46,7 @@ export function toPgError(
 export function toFatalError(
   failure: Failure | undefined,
   cause: Error,
-  driver: Pick<PgDriver, "DatabaseError">,
+  driver: Pick<DriverErrors, "DatabaseError">,
 ): Error | undefined {
   if (failure?.origin !== "server") return undefined;
   return databaseError(failure, cause, driver);
@@ -50,7 +57,7 @@ function databaseError(
     readonly report?: PartialServerReport | undefined;
   },
   cause: Error,
-  { DatabaseError }: Pick<PgDriver, "DatabaseError">,
+  { DatabaseError }: Pick<DriverErrors, "DatabaseError">,
 ): Error {
   const error = new DatabaseError(message, message.length, "error");
   return Object.assign(error, pgFields({ severity: "ERROR", ...report }, code), { cause });
@@ -86,7 +93,7 @@ const SYSTEM_CODES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Creates an error shaped like a Node socket error. Prisma's adapter requires `code`, `errno` and `syscall`. */
-function systemError(error: HoldfastError, networkCode: string, { errno }: PgDriver): Error {
+function systemError(error: HoldfastError, networkCode: string, { errno }: DriverErrors): Error {
   const code = SYSTEM_CODES.get(networkCode) ?? networkCode;
   const number = errno[code];
   return Object.assign(new Error(error.message, { cause: error }), {

@@ -69,7 +69,9 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
 
   async #fetch(statement: Statement, values = statement.values): Promise<unknown> {
     const { host, user, password, database } = NEON_DRIVER.resolve(this.options).resolved;
-    const secret: unknown = typeof password === "function" ? await password() : password;
+    const secret: unknown = typeof password === "function"
+      ? await (password as () => unknown)()
+      : password;
     const login = [user, secret].map((part) =>
       encodeURIComponent(typeof part === "string" ? part : "")
     ).join(":");

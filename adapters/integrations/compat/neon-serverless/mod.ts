@@ -15,21 +15,10 @@
 import * as driver from "@neondatabase/serverless";
 import { types as httpTypes } from "../neon/values.ts";
 
-export type {
-  ClientBase,
-  Notification,
-  PoolClient,
-  QueryArrayConfig,
-  QueryArrayResult,
-  QueryConfig,
-  QueryResult,
-  QueryResultBase,
-  QueryResultRow,
-  Submittable,
-} from "@neondatabase/serverless";
 export * from "../neon/mod.ts";
 export { Client, type ClientConfig, Pool, type PoolConfig } from "./classes.ts";
 export { prismaAdapter, type PrismaNeonFactory } from "./prisma.ts";
+export type * from "./types.ts";
 
 /** The class of the server's errors on a `Pool` or a `Client`. */
 export const DatabaseError: typeof driver.DatabaseError = driver.DatabaseError;

@@ -23,7 +23,9 @@ export function clientSettings(): Settings {
   for (const name of NAMES) {
     Object.defineProperty(settings, name, {
       get: () => own[name] ?? neonConfig[name] ?? driver.neonConfig[name],
-      set: (value) => own[name] = value,
+      set(value: unknown) {
+        own[name] = value;
+      },
     });
   }
   // The driver's `connect()` would pipeline a login, which the connector makes instead.

@@ -5,14 +5,16 @@
  * @module
  */
 
+import type { NativeSession } from "../../../../src/entries/native-session.ts";
 import { isTransactionOrReserved } from "../../../shared/query-builders/session.ts";
-import type { ClientGroup } from "../client-group.ts";
+import type { PgDriver } from "../driver.ts";
 
 const FIELDS = ["host", "port", "database", "user"] as const;
 
 /** The address of the primary, or else of the first endpoint. Fields that the connector does not report are `undefined`. */
 function addressOf(
-  { session: { client }, driver }: ClientGroup,
+  { client }: NativeSession,
+  driver: PgDriver,
 ): Record<typeof FIELDS[number], unknown> {
   const endpoints = [...client.endpoints.values()];
   const endpoint = endpoints.find(({ member }) => member.role === "primary") ?? endpoints[0];
@@ -29,12 +31,12 @@ function addressOf(
 }
 
 /** Makes the address fields of `target` follow a failover. A value that is assigned later replaces its field. */
-export function reportAddress(target: object, group: ClientGroup): void {
+export function reportAddress(target: object, session: NativeSession, driver: PgDriver): void {
   for (const name of FIELDS) {
     Object.defineProperty(target, name, {
       configurable: true,
       enumerable: true,
-      get: () => addressOf(group)[name],
+      get: () => addressOf(session, driver)[name],
       set(this: object, value: unknown) {
         // Ignore the defaults that the constructor of `pg.Client` assigns. It assigns them before it sets `connection`.
         if (this !== target && !("connection" in this)) return;

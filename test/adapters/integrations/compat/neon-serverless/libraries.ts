@@ -155,7 +155,11 @@ async function overPrisma({ prismaAdapter }: Entry, connectionString: string): P
   const insert = (id: number) =>
     statement(
       "insert into orders values ($1, $2, $3, $4, $5) returning *",
-      ...[id, AT.toISOString(), AT.toISOString(), VALUES.day, JSON.stringify(VALUES.doc)],
+      id,
+      AT.toISOString(),
+      AT.toISOString(),
+      VALUES.day,
+      JSON.stringify(VALUES.doc),
     );
   return {
     async migrate() {
@@ -171,10 +175,12 @@ async function overPrisma({ prismaAdapter }: Entry, connectionString: string): P
         await between();
         await tx.executeRaw(statement("insert into items values ($1)", id));
       } catch (error) {
-        await tx.executeRaw(statement("ROLLBACK")).finally(() => tx.rollback());
+        await tx.executeRaw(statement("ROLLBACK"));
+        await tx.rollback();
         throw error;
       }
-      await tx.executeRaw(statement("COMMIT")).finally(() => tx.commit());
+      await tx.executeRaw(statement("COMMIT"));
+      await tx.commit();
     },
     list: () =>
       adapter.queryRaw(

@@ -2,7 +2,7 @@
 
 import type { Readable } from "node:stream";
 import * as driver from "@neondatabase/serverless";
-import { PrismaNeon, PrismaNeonHttp } from "@prisma/adapter-neon";
+import { type PrismaNeon, PrismaNeonHttp } from "@prisma/adapter-neon";
 import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/neon-serverless";
 import { to as copyTo } from "pg-copy-streams";
@@ -171,7 +171,9 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     async function request(withPool: boolean): Promise<unknown> {
       const one = withPool ? new Pool({ connectionString }) : new Client(connectionString);
       if (!withPool) await one.connect();
-      return (await one.query("select 1 a").finally(() => one.end())).rows;
+      const { rows } = await one.query("select 1 a");
+      await one.end();
+      return rows;
     }
     await request(true);
     await primary.stop();
@@ -236,7 +238,8 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
       pipelineConnect: "password",
     });
     await client.connect();
-    await client.query("select 1").finally(() => client.end());
+    await client.query("select 1");
+    await client.end();
     expect(urls).toEqual(
       ["?address=ep-double.local:5432", "?address=other&for=ep-double.local-5432", "/own"].map((
         end,

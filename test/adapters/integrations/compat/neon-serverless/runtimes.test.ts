@@ -16,16 +16,15 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     JSON.stringify({ connectionString: place.connectionString, wsProxy: place.wsProxy });
 
   /** Sends concurrent requests, and then one during a restart. */
-  async function expectToServe(request: () => Promise<unknown>): Promise<void> {
+  async function answersOf(request: () => Promise<unknown>): Promise<unknown[]> {
     const { cluster: { primary }, double } = place;
-    expect(await Promise.all([request(), request()])).toEqual([ANSWER, ANSWER]);
+    const answers = await Promise.all([request(), request()]);
     await until(() => double.open === 0, { what: "the WebSockets are closed" });
     await primary.stop();
     const retried = double.sockets + 8, waiting = request();
-    await until(() => double.sockets > retried, { what: "the retries are used up" }).finally(() =>
-      primary.start()
-    );
-    expect(await waiting).toEqual(ANSWER);
+    await until(() => double.sockets > retried, { what: "the retries are used up" });
+    await primary.start();
+    return [...answers, await waiting];
   }
 
   test.each([["Node", process.execPath], ["Deno", "deno", "run", "-A"], ["Bun", "bun", "run"]])(
@@ -46,9 +45,10 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
         entry: new URL("worker.ts", import.meta.url),
         nodeCompat,
       });
-      await expectToServe(async () =>
+      const answers = await answersOf(async () =>
         await (await worker.fetch("/", { method: "POST", body: order() })).json()
       );
+      expect(answers).toEqual(Array(3).fill(ANSWER));
       expect(worker.takeLogs()).toEqual([]);
     },
   );
@@ -63,6 +63,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
       env: { URL: place.connectionString },
       hosts: { "ep-double.local": place.double.port },
     });
-    await expectToServe(async () => JSON.parse(await edge.evaluate("run()")));
+    const answers = await answersOf(async () => JSON.parse(await edge.evaluate("run()")));
+    expect(answers).toEqual(Array(3).fill(ANSWER));
   });
 });
