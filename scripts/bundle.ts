@@ -24,6 +24,7 @@ import { BUN_PRAGMA } from "./bundling/bun-pragma.ts";
 import { addCompileHints, readHints } from "./bundling/compile-hints.ts";
 import { LINE_BREAKS } from "./bundling/line-breaks.ts";
 import { addPureAnnotations } from "./bundling/pure-annotations.ts";
+import { REQUIRE_WRAPPERS } from "./bundling/require-wrappers.ts";
 import { ROOT } from "./step.ts";
 
 /** The name of an entry's files: `mod` for `.`, `neon` for `./neon`. */
@@ -76,25 +77,9 @@ export async function bundleInto(folder: string): Promise<void> {
     // Jest refuses `import()` unless Node is started with --experimental-vm-modules.
     dynamicImportInCjs: false,
   });
-  writeRequiredFunction(folder);
-}
-
-/** For this entry `require` returns the default export, as it does for postgres.js. */
-export const REQUIRED_AS_FUNCTION = "./compat/postgres";
-/** The file that returns it, in `dist/`. */
-export const FUNCTION_FILE = "commonjs/compat/postgres-function.cjs";
-/** The name under which that file requires the entry. It resolves as other entries do, so the core is loaded once. */
-export const FUNCTION_IMPORT = "#compat/postgres";
-
-function writeRequiredFunction(folder: string): void {
-  // Tools find the exports of CommonJS by reading its text, so each is named.
-  const text = `const all = require("${FUNCTION_IMPORT}");
-Object.defineProperty(exports, "__esModule", { value: true });
-exports.default = all.default;
-exports.PostgresError = all.PostgresError;
-module.exports = Object.assign(exports.default, exports);
-`;
-  writeFileSync(join(folder, FUNCTION_FILE), text);
+  for (const { file, text } of Object.values(REQUIRE_WRAPPERS)) {
+    writeFileSync(join(folder, file), text);
+  }
 }
 
 const INPUT: InputOptions = {

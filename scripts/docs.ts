@@ -21,6 +21,10 @@ function isInternalType(message: string, file: string): boolean {
   const text = readFileSync(file, "utf8");
   const imports = [...text.matchAll(/^import ([^;]*) from "(\.[^"]+)";$/gm)]
     .filter(([, , from = ""]) => !from.endsWith("../mod.ts"));
+  const [, ofPackage] = /^import (?:type )?\* as (\w+) from "[^.]/m.exec(text) ?? [];
+  if (ofPackage !== undefined && new RegExp(`\\b${ofPackage}\\.${name}\\b`).test(text)) {
+    return false;
+  }
   return new RegExp(`^(?:export )?(?:type|interface|class) ${name}\\b`, "m").test(text) ||
     imports.some(([, names = ""]) => new RegExp(`\\b${name}\\b`).test(names));
 }

@@ -6,7 +6,8 @@
  */
 
 import { entries } from "../api.ts";
-import { fileNameOf, FUNCTION_FILE, FUNCTION_IMPORT, REQUIRED_AS_FUNCTION } from "../bundle.ts";
+import { fileNameOf } from "../bundle.ts";
+import { REQUIRE_WRAPPERS } from "../bundling/require-wrappers.ts";
 
 /** The text of `package.json` with current `exports`, `imports` and `typesVersions`. */
 export function withExports(text: string): string {
@@ -18,8 +19,12 @@ export function withExports(text: string): string {
   // For `moduleResolution: node10`, which does not read `exports`.
   const subpaths = all.filter(([name]) => name !== ".")
     .map(([name, source]) => [name.slice(2), [builtPath(source, ".d.ts")]] as const);
-  const bun = `./dist/bundled/${fileNameOf(REQUIRED_AS_FUNCTION)}.js`;
-  const imports = { [FUNCTION_IMPORT]: { bun, ...requiredFiles(REQUIRED_AS_FUNCTION) } };
+  const imports = Object.fromEntries(
+    Object.keys(REQUIRE_WRAPPERS).map((name) => [
+      `#${fileNameOf(name)}`,
+      { bun: `./dist/bundled/${fileNameOf(name)}.js`, ...requiredFiles(name) },
+    ]),
+  );
   return withFields(text, {
     typesVersions: { "*": Object.fromEntries(subpaths) },
     imports,
@@ -43,13 +48,12 @@ function conditionsOf(name: string, source: string): object {
   const esm = `./dist/bundled/${fileNameOf(name)}.js`;
   // Bun does not build a package that it installs from Git, so it needs the sources.
   const unbuilt = { "types@>=5": source, bun: source };
+  const wrapper = REQUIRE_WRAPPERS[name];
   return {
     require: {
       types: builtPath(source, ".d.cts"),
       ...unbuilt,
-      ...name === REQUIRED_AS_FUNCTION
-        ? { default: `./dist/${FUNCTION_FILE}` }
-        : requiredFiles(name),
+      ...wrapper ? { default: `./dist/${wrapper.file}` } : requiredFiles(name),
     },
     types: builtPath(source, ".d.ts"),
     ...unbuilt,

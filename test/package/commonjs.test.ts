@@ -98,6 +98,23 @@ import("holdfast/compat/postgres").then((imported) => console.log(JSON.stringify
   });
 });
 
+describe('the Pool of require("holdfast/compat/neon-serverless")', () => {
+  const PROGRAM = `const { Pool, types } = require("holdfast/compat/neon-serverless");
+const driver = require("@neondatabase/serverless");
+types.setTypeParser(20, BigInt);
+console.log(new Pool() instanceof driver.Pool, {} instanceof driver.Pool, driver.types.getTypeParser(20) === BigInt);`;
+
+  test.each([
+    ["Node", "node", []],
+    ["Node without require(esm)", "node", ["--no-experimental-require-module"]],
+    ["Bun", "bun", []],
+  ])("is one of the driver that a required Drizzle has, in %s", async (_, runtime, args) => {
+    write("pool.cjs", PROGRAM);
+    expect(await run(runtime, [...args, "pool.cjs"], project.folder))
+      .toMatchObject({ code: 0, stdout: "true false true\n" });
+  });
+});
+
 describe.skipIf(missing)(`with the tools of a NestJS project ${missing ?? ""}`, () => {
   let cluster: Cluster;
   beforeAll(async () => {

@@ -6,6 +6,7 @@
 
 import * as driver from "@neondatabase/serverless";
 import type { ClientOptions } from "../../../../src/entries/connect.ts";
+import { UsageError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { Session } from "../../../../src/session.ts";
 import { clientClass } from "../../pg/client-class.ts";
@@ -38,6 +39,16 @@ export const Client: {
 type Callback = (error: unknown, result?: unknown) => void;
 type Statement = Partial<driver.QueryArrayConfig>;
 
+/** Drizzle sends this to a pool that it takes for a single client. The transactions would then mix. */
+function isBeginOfDrizzle(query: unknown): boolean {
+  return typeof query === "object" && query !== null && "name" in query && "types" in query &&
+    (query as Statement).text?.startsWith("begin ") === true;
+}
+
+const UNKNOWN_TO_DRIZZLE =
+  "Drizzle has another copy of @neondatabase/serverless than this Pool, and would mix its transactions. " +
+  "Install one copy (npm dedupe), and load Drizzle and holdfast both with import or both with require";
+
 class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
   /** `neon()` would apply neither the sessions of a given holdfast client nor the option `holdfast`. */
   readonly #needsOwnClient: boolean;
@@ -54,6 +65,7 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
 
   override query(...args: unknown[]): never {
     const [first, second, third] = args;
+    if (isBeginOfDrizzle(first)) return Promise.reject(new UsageError(UNKNOWN_TO_DRIZZLE)) as never;
     const isViaFetch = neonConfig["poolQueryViaFetch"] && !this.#needsOwnClient &&
       !Reflect.get(this, "hasFetchUnsupportedListeners") && typeof first !== "function";
     if (!isViaFetch) return super.query(...args as [never]) as never;
@@ -84,8 +96,9 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
   }
 }
 
-/** Kysely's types ask that `connect()` of a pool's client resolves to the client, and the driver's do not say so. */
+/** Kysely's types ask that `connect()` of a pool's client resolves to the client, and the driver's do not say so. @ignore */
 type NewPool = { Client: new (config?: ClientConfig) => NewClient } & Pool;
+/** @ignore */
 type NewClient = { connect(): Promise<NewClient> } & Client;
 
 /** An instance of `Pool`. */

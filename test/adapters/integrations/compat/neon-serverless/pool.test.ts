@@ -1,5 +1,6 @@
 /** The `Pool` and the `Client` of `holdfast/compat/neon-serverless`, beside those of Neon's driver. */
 
+import { createRequire } from "node:module";
 import type { Readable } from "node:stream";
 import * as driver from "@neondatabase/serverless";
 import { type PrismaNeon, PrismaNeonHttp } from "@prisma/adapter-neon";
@@ -318,6 +319,17 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     ],
   ])("refuses %s, and says what to write", async (_, work, advice) => {
     await expect(work()).rejects.toThrow(advice);
+  });
+
+  test("refuses the transaction of a Drizzle that has another copy of the driver, but no other begin", async () => {
+    const required: { drizzle: typeof drizzle } = createRequire(import.meta.url)(
+      "drizzle-orm/neon-serverless",
+    );
+    const pool = poolOf(), db = required.drizzle(pool);
+    const { cause } = await failureOf(db.transaction((tx) => tx.execute("select 1")));
+    expect(cause.message).toContain("npm dedupe");
+    expect((await db.execute("select 1")).rowCount).toBe(1);
+    await expect(pool.query({ text: "begin ; commit" })).resolves.toHaveLength(2);
   });
 
   test("does not refuse sslmode=require, which Neon's connection strings have", async () => {
