@@ -96,7 +96,11 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
   }
 }
 
-/** Kysely's types ask that `connect()` of a pool's client resolves to the client, and the driver's do not say so. @ignore */
+/**
+ * Kysely's types ask that `connect()` of a pool's client resolves to the client, and the driver's do not say so.
+ *
+ * @ignore
+ */
 type NewPool = { Client: new (config?: ClientConfig) => NewClient } & Pool;
 /** @ignore */
 type NewClient = { connect(): Promise<NewClient> } & Client;
