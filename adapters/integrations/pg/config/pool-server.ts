@@ -18,12 +18,13 @@ const DIFFERS =
  * and a subclass in the option `Client` may change what it is given. Programs use both to rotate credentials.
  */
 export class PoolServer {
-  readonly #driver: PgDriver;
-  readonly #options: PoolConfig;
+  /** The `destinationKey` of the first use. */
   #key: string | undefined;
   #latest: Server | undefined;
   #isExposed = false;
   #hasOthers = false;
+  readonly #driver: PgDriver;
+  readonly #options: PoolConfig;
 
   constructor(driver: PgDriver, options: PoolConfig) {
     this.#driver = driver;

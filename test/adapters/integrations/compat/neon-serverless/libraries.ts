@@ -85,14 +85,14 @@ function overDrizzle(entry: Entry, url: string): Shop {
 }
 
 function overDrizzle1(entry: Entry, url: string): Shop {
-  const orders = core1.pgTable("orders", {
-    id: core1.integer().primaryKey(),
-    at: core1.timestamp({ withTimezone: true }),
-    local: core1.timestamp(),
-    day: core1.date(),
-    doc: core1.jsonb(),
-  });
   const items = core1.pgTable("items", { orderId: core1.integer("order_id") });
+  const orders = core1.pgTable("orders", (column) => ({
+    id: column.integer().primaryKey(),
+    at: column.timestamp({ withTimezone: true }),
+    local: column.timestamp(),
+    day: column.date(),
+    doc: column.jsonb(),
+  }));
   const related = defineRelations({ orders, items }, (r) => ({
     orders: { items: r.many.items({ from: r.orders.id, to: r.items.orderId }) },
   }));
@@ -102,13 +102,13 @@ function overDrizzle1(entry: Entry, url: string): Shop {
       write(join(migrationsFolder, "20260301000000_first/migration.sql"), MIGRATION);
       return migrate1(db, { migrationsFolder });
     },
-    add: (id) => db.insert(orders).values({ id, ...VALUES }).returning(),
     order: (id, between) =>
       db.transaction(async (tx) => {
         await tx.insert(orders).values({ id, ...VALUES });
         await between();
-        await tx.transaction((inner) => inner.insert(items).values({ orderId: id }));
-      }),
+        await tx.insert(items).values({ orderId: id });
+      }, { isolationLevel: "repeatable read" }),
+    add: (id) => db.insert(orders).values({ id, ...VALUES }).returning(),
     list: () => db.query.orders.findMany({ with: { items: true }, orderBy: { id: "asc" } }),
     end: () => db.$client.end(),
   };
