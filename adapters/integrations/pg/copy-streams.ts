@@ -15,7 +15,7 @@ import { CopyOut } from "../copy/copy-out.ts";
 import { withoutData } from "../copy/redact.ts";
 import { directionOf } from "../copy/statement.ts";
 import { emitCommand, emitSafely, type RawStatementResult } from "./messages.ts";
-import { CallerContext } from "./platform.ts";
+import { type CallerContext, callerContext } from "./platform.ts";
 import { ClientSocket, type CopyJob } from "./socket.ts";
 
 /** Runs the COPY and delivers its messages to the stream. On failure, rejects with the error that `pg` would throw. */
@@ -29,7 +29,7 @@ async function runCopyStream(
   const begins = session.transactionState === "idle";
   const isIn = "write" in stream;
   // The stream's listeners must run in the caller's context, not in the context that opened the socket.
-  const caller = new CallerContext("holdfast/pg");
+  const caller = callerContext();
   // If the stream closes early, discard the remaining data so that the client becomes ready for its next query.
   const drop = (): void => {
     activity.stop();

@@ -9,7 +9,7 @@ import type { Field, RawRow, Result } from "../../../src/model/result.ts";
 import type { SessionSettings } from "../../../src/model/session-settings.ts";
 import type { RowReceiver, RunningStep, Transfer } from "../../../src/model/transfer.ts";
 import { pgColumns } from "../../shared/query-builders/pg-fields.ts";
-import { CallerContext, nextTick } from "./platform.ts";
+import { callerContext, nextTick } from "./platform.ts";
 import { LOST } from "./to-pg-error.ts";
 
 /** A statement with its parameter values and the protocol that `pg` chose for it. */
@@ -103,7 +103,7 @@ export class RowEvents implements RowReceiver {
   readonly #connection: EventEmitter;
   readonly #query: Partial<EventEmitter>;
   /** The listeners must run in the caller's context, not in the context that opened the socket. */
-  readonly #caller = new CallerContext("holdfast/pg");
+  readonly #caller = callerContext();
   #bytes = 0;
   /** The rows of the result that is being emitted, and the number of a script's results before it. */
   #rows: unknown[] | undefined;

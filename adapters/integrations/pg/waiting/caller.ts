@@ -8,7 +8,7 @@
 import type { NativeSession } from "../../../../src/entries/native-session.ts";
 import { AbortedError, DeadlineError } from "../../../../src/errors.ts";
 import type { ClientGroup } from "../client-group.ts";
-import { CallerContext } from "../platform.ts";
+import { type CallerContext, callerContext } from "../platform.ts";
 
 const CONTEXT: unique symbol = Symbol("context");
 
@@ -19,7 +19,7 @@ export interface QueuedCall {
 
 /** Stores the current asynchronous context on the queue entry, unless the entry already has a context. */
 export function captureContext(entry: QueuedCall | undefined): void {
-  if (entry !== undefined) entry[CONTEXT] ??= new CallerContext("holdfast/pg");
+  if (entry !== undefined) entry[CONTEXT] ??= callerContext();
 }
 
 /** Calls `serve` in the context stored on the queue entry, or in the current context if none was stored. */
