@@ -18,12 +18,13 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
+import { type Exchange, isExchange } from "./exchange.ts";
 import { execute } from "./http-request.ts";
 import { broken, databaseFailure, failureAfterClose, protocolFailure } from "./failure.ts";
 import { interpolate } from "../../shared/fetch/interpolate.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import type { PlanetscaleHealthChecks } from "./health-checks.ts";
-import { answerOf, type SessionState, stateOf } from "./reply.ts";
+import { answerOf, type SessionState, stateOf, undecodedAnswerOf } from "./reply.ts";
 import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
@@ -46,6 +47,7 @@ interface StatementOptions extends DriverOptions {
   readonly isBackground?: boolean;
   /** Whether parameter values were escaped into the text. @default {false} */
   readonly hasValues?: boolean;
+  readonly exchange?: Exchange | undefined;
 }
 
 /**
@@ -71,6 +73,8 @@ export class PlanetscaleConnection implements Connection {
   /** The session's state right after the setup statements (`use @replica`). `undefined` if no setup has run. */
   #sessionAfterSetup: unknown;
   #isReusable = true;
+  /** The request whose caller keeps the session. */
+  #adopted: Exchange | undefined;
   /**
    * `ending`: a COMMIT is in flight, or its response was lost. `failed`: the server has rolled back after an error, and
    * would commit each further statement by itself. As in PostgreSQL, they are refused until the caller ends the
@@ -103,18 +107,37 @@ export class PlanetscaleConnection implements Connection {
   async #run(text: string, params: readonly unknown[], options: StatementOptions): Promise<Answer> {
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
     if (this.#isBusy) throw busy();
-    const problem = textProblem(text);
+    const exchange = isExchange(options.values) ? options.values : undefined;
+    const problem = exchange ? undefined : textProblem(text);
     if (problem !== undefined) throw problem;
-    const query = interpolate(text, params, this.#parts.target.format);
+    const query = exchange ? exchange.query : interpolate(text, params, this.#parts.target.format);
     this.#isBusy = true;
     try {
+      if (exchange?.session !== undefined) this.#adopt(exchange);
       // Skip the `await` if there are no setup statements. The request then starts synchronously, and a `destroy()`
       // right after `run()` reports the statement as sent.
       if (this.#parts.target.setup.length > 0) await this.#setUp();
-      return await this.#statement(text, query, { ...options, hasValues: params.length > 0 });
+      if (exchange?.success) await this.#beginAgain(exchange);
+      const hasValues = params.length > 0 || exchange !== undefined;
+      return await this.#statement(text, query, { ...options, hasValues, exchange });
     } finally {
       this.#isBusy = false;
     }
+  }
+
+  /** Continues the caller's session, which must not go to the cache. */
+  #adopt(exchange: Exchange): void {
+    this.#adopted = exchange;
+    this.#isReusable = false;
+    if (exchange.session === null) return;
+    this.#session = exchange.session;
+    this.#sessionAfterSetup = exchange.session;
+  }
+
+  /** A session takes one request at a time, and the ROLLBACK of the first attempt must not end the second. */
+  async #beginAgain({ rollback, characteristics }: Exchange): Promise<void> {
+    await rollback;
+    if (characteristics !== undefined) await this.#send(characteristics);
   }
 
   async inspect(isFull?: boolean): Promise<Inspection> {
@@ -187,7 +210,11 @@ export class PlanetscaleConnection implements Connection {
     this.#sessionAfterSetup = this.#session;
   }
 
-  async #statement(text: string, query: string, options: StatementOptions): Promise<Answer> {
+  async #statement(
+    text: string,
+    query: string | undefined,
+    options: StatementOptions,
+  ): Promise<Answer> {
     const step = stepOf(text);
     const before = this.#transaction;
     if (before === "failed" && step !== "rolls back" && step !== "begins") {
@@ -267,19 +294,20 @@ export class PlanetscaleConnection implements Connection {
   }
 
   async #send(
-    query: string,
+    query: string | undefined,
     options: StatementOptions = { isBackground: false },
   ): Promise<Answer> {
     // The connection may have been destroyed between the setup and the statement.
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
-    const { limit, isBackground = false, hasValues = false } = options;
-    const request = { query, session: this.#session, limit, isBackground };
+    const { limit, isBackground = false, hasValues = false, exchange } = options;
+    const request = { query, session: this.#session, limit, isBackground, exchange };
     const { session, error, result } = await execute(this.#parts.target, this.#slot, request);
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
     }
     try {
+      if (exchange) return undecodedAnswerOf(result);
       // The application's `cast` does not apply to the results of health checks.
       return answerOf(result, isBackground ? undefined : this.#parts.target.cast, options);
     } catch (cause) {
@@ -315,7 +343,9 @@ export class PlanetscaleConnection implements Connection {
   async #rollBack(): Promise<void> {
     if (this.#transaction !== "open" || this.#session === null) return;
     this.#transaction = "idle";
-    await rollBack(this.#parts.target, this.#session, this.#parts.slots);
+    const rollback = rollBack(this.#parts.target, this.#session, this.#parts.slots);
+    if (this.#adopted) this.#adopted.rollback = rollback;
+    await rollback;
   }
 }
 

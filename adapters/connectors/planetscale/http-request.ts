@@ -8,6 +8,7 @@ import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
 import { limitedText } from "../../shared/fetch/limited-response.ts";
 import { fetchOnce } from "../../shared/fetch/send-once.ts";
+import { type Exchange, type ReadResponse, withText } from "./exchange.ts";
 import { fetchFailure, protocolFailure } from "./failure.ts";
 import { statusFailure } from "./http-status.ts";
 import type { PlanetscaleTarget } from "./options.ts";
@@ -17,11 +18,13 @@ import { connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 
 /** One request to PlanetScale's API. */
 export interface Execute {
-  readonly query: string;
+  /** `undefined` only asks for a new session. */
+  readonly query: string | undefined;
   readonly session: unknown;
   readonly limit?: ResultLimit | undefined;
   /** Whether the request is a health check or cleanup that no application call waits for. */
   readonly isBackground: boolean;
+  readonly exchange?: Exchange | undefined;
 }
 
 /** Sends the statement. Rejects with a `Failure` for a network or HTTP error. An SQL error is part of the reply. */
@@ -35,16 +38,20 @@ export function execute(
 
 async function post(
   { base, authorization, fetch }: PlanetscaleTarget,
-  { query, session, limit, isBackground }: Execute,
+  { query, session, limit, isBackground, exchange }: Execute,
   running: RunningRequest,
 ): Promise<PlanetscaleReply> {
+  const url = base + (query === undefined ? "CreateSession" : "Execute");
   let text: string;
+  let read: ReadResponse | undefined;
+  if (exchange) exchange.failure = undefined;
   try {
     const response = await fetchOnce({
-      url: `${base}Execute`,
-      fetch,
+      url,
+      // `fetchOnce` adds a fragment that keeps a request out of every cache.
+      fetch: exchange?.mayBeCached ? (_, init) => (fetch ?? globalThis.fetch)(url, init) : fetch,
       headers: { "Content-Type": "application/json", Authorization: authorization },
-      body: { query, session },
+      body: query === undefined ? {} : { query, session },
       signal: running.abort.signal,
       slots: running.slots,
       isInTransaction: running.slots !== undefined && stateOf(session).inTransaction,
@@ -53,11 +60,15 @@ async function post(
     running.phase = "answering";
     // An error also has status 200, and a transaction may be open.
     text = await limitedText(response, limit, "unknown");
+    read = exchange && withText(response, text);
     if (!response.ok) {
       // The `fetch` of a `@planetscale/database` client need not return headers.
       throw statusFailure(response.status, text, response.headers?.get?.("retry-after") ?? null);
     }
   } catch (error) {
+    if (exchange && !running.abort.signal.aborted) {
+      exchange.failure = read ? { response: read } : { thrown: error };
+    }
     if (error instanceof Failure) throw error;
     if (running.phase === "answering") {
       throw connectionFailure("CONNECTION_CLOSED", "answering", "The response was truncated");
@@ -65,6 +76,11 @@ async function post(
     throw fetchFailure(error);
   }
   const reply = readReply(text);
+  if (exchange && read) {
+    if (reply?.session) exchange.nextSession = reply.session;
+    if (reply && !reply.error) exchange.success = read;
+    else exchange.failure = { response: read };
+  }
   if (reply === undefined) throw protocolFailure("answering");
   return reply;
 }

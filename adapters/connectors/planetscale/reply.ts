@@ -122,6 +122,12 @@ export function answerOf(
   };
 }
 
+/** The answer with its rows as the API sent them, for a caller that reads the response itself. */
+export function undecodedAnswerOf(result: unknown): Answer {
+  const { rows, ...rest } = isObject(result) ? result : EMPTY;
+  return { ...answerOf(rest, undefined), rows: list(rows).filter(isObject) };
+}
+
 function toResultField(field: PlanetscaleField): Field {
   const { name, type = "NULL" } = field;
   const number = numberOf(type);

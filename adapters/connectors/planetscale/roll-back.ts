@@ -18,24 +18,28 @@ const TIMEOUT_MS = 1_000;
  */
 const PAUSES_MS: readonly number[] = [20, 60, 180, 500];
 
-/** Sends ROLLBACK, with retries. Never rejects: if all attempts fail, the server's timeout ends the transaction. */
+/**
+ * Sends ROLLBACK, with retries, and resolves to the session's state after it. Never rejects: if all attempts fail, the
+ * server's timeout ends the transaction.
+ */
 export async function rollBack(
   target: PlanetscaleTarget,
   session: unknown,
   slots: ConnectSlots | undefined,
-): Promise<void> {
+): Promise<unknown> {
   const slot = new RequestSlot(slots);
   const request = { query: "rollback", session, isBackground: true };
   const timer = setTimeout(() => slot.destroy(), TIMEOUT_MS);
   try {
     for (const pauseMs of [...PAUSES_MS, undefined]) {
-      const { error } = await execute(target, slot, request);
-      if (error === undefined || pauseMs === undefined) return;
-      await pause(pauseMs);
+      const reply = await execute(target, slot, request);
+      if (reply.error === undefined) return reply.session;
+      if (pauseMs !== undefined) await pause(pauseMs);
     }
   } catch {
     // The request failed or timed out.
   } finally {
     clearTimeout(timer);
   }
+  return undefined;
 }
