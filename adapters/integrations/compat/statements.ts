@@ -15,6 +15,7 @@ import {
 } from "../../../mod.ts";
 import { Failure, type ServerReport } from "../../../src/model/failure.ts";
 import { FAILURE } from "../../../src/outcomes/error-details.ts";
+import type { Dialect } from "../../../src/model/statement.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import { isTransactionOrReserved } from "../../shared/query-builders/session.ts";
 
@@ -75,12 +76,17 @@ export function leftOut(name: string, replacement: string): () => never {
 }
 
 /** The holdfast client or session that was given in place of a URL, if any. */
-export function clientIn(target: unknown): Holdfast | Session | undefined {
+export function clientIn(
+  target: unknown,
+  dialect: Dialect = "postgres",
+): Holdfast | Session | undefined {
   if (typeof target !== "object" || target === null) return undefined;
   if (!("reserve" in target) && !isTransactionOrReserved(target)) return undefined;
-  if (isTransactionOrReserved(target) || (target as Session).dialect !== "postgres") {
+  if (isTransactionOrReserved(target) || (target as Session).dialect !== dialect) {
     throw new UsageError(
-      "Pass a holdfast client or session of PostgreSQL. For a transaction there is lazySql(tx)",
+      `Pass a holdfast client or session of ${
+        dialect === "mysql" ? "MySQL" : "PostgreSQL"
+      }. For a transaction there is lazySql(tx)`,
     );
   }
   return target as Session;
