@@ -122,6 +122,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     imports: ["adapters/integrations/pg/"],
     packages: ["@neondatabase/serverless"],
   },
+  "adapters/integrations/compat/planetscale/": { packages: ["@planetscale/database"] },
   "adapters/integrations/compat/postgres/": {
     imports: ["src/client/usage.ts", "src/client/client-state.ts", "src/client/suspension.ts"],
     packages: ["node:"],

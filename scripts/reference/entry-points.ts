@@ -63,12 +63,15 @@ function conditionsOf(name: string, source: string): object {
 
 function requiredFiles(name: string): object {
   const esm = `./dist/bundled/${fileNameOf(name)}.js`;
+  const commonjs = `./dist/commonjs/${fileNameOf(name)}.cjs`;
+  // It extends the driver's classes, and a required Drizzle or Prisma tests for those of the driver's CommonJS.
+  if (name === "./compat/planetscale") return { default: commonjs };
   return {
     // Node, bundlers and wrangler can `require` an ES module, and get the same copy as with `import`.
     "module-sync": esm,
     module: esm,
     workerd: esm,
-    default: `./dist/commonjs/${fileNameOf(name)}.cjs`,
+    default: commonjs,
   };
 }
 

@@ -60,6 +60,20 @@ import("holdfast").then((imported) => console.log(imported.HoldfastError === Hol
   });
 });
 
+test.each(["node", "bun", "deno"])(
+  "in %s, a required Drizzle takes the Client of a required holdfast/compat/planetscale",
+  async (runtime) => {
+    write(
+      "planetscale.cjs",
+      `const { Client } = require("holdfast/compat/planetscale");
+      require("drizzle-orm/planetscale-serverless").drizzle(new Client({ host: "localhost" }));`,
+    );
+    const args = runtime === "deno" ? ["run", "--allow-read", "--allow-env"] : [];
+    expect(await run(runtime, [...args, "planetscale.cjs"], project.folder))
+      .toMatchObject({ code: 0, stderr: "" });
+  },
+);
+
 describe('require("holdfast/compat/postgres") returns the function', () => {
   const PROGRAM = `const postgres = require("holdfast/compat/postgres");
 const { PostgresError, camel, default: same } = postgres;

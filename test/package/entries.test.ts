@@ -12,6 +12,7 @@ import { globalsOf } from "./globals.ts";
 const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./compat/neon": ["@neondatabase/serverless"],
   "./compat/neon-serverless": ["@neondatabase/serverless"],
+  "./compat/planetscale": ["@planetscale/database"],
   "./compat/postgres": ["node:buffer", "node:module", "node:timers"],
   "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [

@@ -22,6 +22,7 @@ const APPLICATIONS: readonly Imports[] = [
   { ".": "sql" },
   { "./compat/postgres": "default" },
   { "./compat/neon": "neon" },
+  { "./compat/planetscale": "Client" },
 ];
 
 let project: PackedProject;
@@ -93,7 +94,7 @@ describe("a bundle", () => {
     },
   );
 
-  test.each([NEON, { "./compat/neon": "neon" }])(
+  test.each([NEON, { "./compat/neon": "neon" }, { "./compat/planetscale": "Client" }])(
     "of %j imports no Node module",
     async (imports) => {
       expect((await bundle(imports)).outside.filter((name) => name.startsWith("node:"))).toEqual(

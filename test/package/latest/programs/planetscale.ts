@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { cast, connect } from "@planetscale/database";
 import { createHoldfast } from "holdfast";
+import { Client, DatabaseError } from "holdfast/compat/planetscale";
 import { planetscale } from "holdfast/planetscale";
 import { setting } from "./database.ts";
 
@@ -11,3 +12,8 @@ for (const connector of [planetscale(url), planetscale({ url, cast })]) {
   await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
   assert.deepEqual((await db.query(text)).rows, rows);
 }
+
+const client = new Client({ url });
+assert.deepEqual((await client.execute(text)).rows, rows);
+assert.deepEqual((await client.transaction((tx) => tx.execute(text))).rows, rows);
+await assert.rejects(client.execute("selec"), DatabaseError);
