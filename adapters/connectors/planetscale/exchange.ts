@@ -44,6 +44,8 @@ export function isExchange(values: ValueFormat | undefined): values is Exchange 
 export function withText(
   { ok, status, statusText, headers }: ReadResponse,
   text: string,
-): ReadResponse {
-  return { ok, status, statusText, headers, text: () => Promise.resolve(text) };
+): ReadResponse & Pick<Response, "json"> {
+  const read = (): Promise<string> => Promise.resolve(text);
+  // The driver called `json` before version 1.20.
+  return { ok, status, statusText, headers, text: read, json: () => read().then(JSON.parse) };
 }

@@ -36,7 +36,7 @@ export const OLD_RELEASES: readonly {
 }[] = [{
   install:
     "pg@8.7.3 postgres@3.4.8 kysely@0.26.3 drizzle-orm@0.36.4 @neondatabase/serverless@0.10.4 " +
-    "@opentelemetry/api@1.4.1 zod@4.0.0 hono@4.8.0 @hono/zod-openapi@1.0.0",
+    "@opentelemetry/api@1.4.1 zod@4.0.0 hono@4.8.0 @hono/zod-openapi@1.0.0 @planetscale/database@1.16.0",
   expected: {
     "drizzle.ts": true,
     "hono.ts": true,
@@ -44,6 +44,7 @@ export const OLD_RELEASES: readonly {
     "neon.ts": true,
     "opentelemetry.ts": true,
     "pg.ts": true,
+    "planetscale.ts": true,
     "postgres-js.ts": true,
   },
 }, {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type * as driver from "@planetscale/database";
+import type { Config as DriverConfig } from "@planetscale/database";
 import { type BufferOptions, type Holdfast, type Session, UsageError } from "../../../../mod.ts";
 import type { ReadResponse } from "../../../connectors/planetscale/exchange.ts";
 import {
@@ -18,7 +18,7 @@ import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { knownAddress } from "../known-addresses.ts";
 
 /** The driver's configuration, and one option of holdfast. */
-export interface Config extends driver.Config {
+export interface Config extends DriverConfig {
   /** How long calls wait for a database that is down. With it they also wait for one that has never answered. */
   buffer?: BufferOptions;
 }
@@ -56,7 +56,7 @@ export function driverFetch(
   ) => Promise<ReadResponse>,
 ): NonNullable<Config["fetch"]> {
   return (url, { headers, body } = { method: "POST", headers: {}, body: "{}" }) =>
-    send({ url, headers }, JSON.parse(body));
+    send({ url, headers }, JSON.parse(body) as Parameters<typeof send>[1]);
 }
 
 /** The holdfast session in which a request runs. */

@@ -5,7 +5,12 @@
  * @module
  */
 
-import * as driver from "@planetscale/database";
+import {
+  Client as DriverClient,
+  Connection as DriverConnection,
+  type ExecutedQuery,
+  type Transaction,
+} from "@planetscale/database";
 import type { Holdfast, Session } from "../../../../mod.ts";
 import { clientIn } from "../statements.ts";
 import { checkOwnClient, type Config, driverFetch, sessionFor, type Source } from "./clients.ts";
@@ -21,7 +26,7 @@ export type ValueConfig = Omit<
 type ExecuteArguments = readonly [query: string, ...rest: unknown[]];
 
 /** The driver's `Client`, whose statements and transactions each have a new session. */
-export class Client extends driver.Client {
+export class Client extends DriverClient {
   readonly #db: Source["db"];
 
   /** In place of the configuration it takes a client or a session of `holdfast/planetscale`. */
@@ -49,7 +54,7 @@ export class Client extends driver.Client {
 }
 
 /** The driver's `Connection`, whose statements share a session. It needs no closing. */
-export class Connection extends driver.Connection {
+export class Connection extends DriverConnection {
   readonly #source: Source;
   #session = new DriverSession({ vitess: null });
 
@@ -61,13 +66,13 @@ export class Connection extends driver.Connection {
   }
 
   /** Runs `work` once, in a transaction of a new session. A failed ROLLBACK does not replace the error of `work`. */
-  override async transaction<T>(work: (tx: driver.Transaction) => Promise<T>): Promise<T> {
+  override async transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     const session = new DriverSession({ vitess: null });
     const tx = { execute: (...given: ExecuteArguments) => execute(this.#source, session, given) };
     try {
       await tx.execute("BEGIN");
       // The driver exports only the type of this class, which has a private field.
-      const value = await work(tx as unknown as driver.Transaction);
+      const value = await work(tx as unknown as Transaction);
       await tx.execute("COMMIT");
       return value;
     } catch (error) {
@@ -111,7 +116,7 @@ async function execute(
   source: Source,
   session: DriverSession,
   given: ExecuteArguments,
-): Promise<driver.ExecutedQuery<never>> {
+): Promise<ExecutedQuery<never>> {
   const connection = driverOn(source, session, given);
   return await connection.execute(...given as [string]);
 }
@@ -121,11 +126,11 @@ function driverOn(
   source: Source,
   session: DriverSession,
   [text, values]: Partial<ExecuteArguments> = [],
-): driver.Connection {
+): DriverConnection {
   // The application's own `format` may put any SQL into the text.
   const template = Reflect.get(source.config, "format") ? undefined : text;
   const fetch = driverFetch((request, { query }) =>
     session.send(sessionFor(source, request), { query, template, values })
   );
-  return new driver.Connection({ ...source.config, fetch });
+  return new DriverConnection({ ...source.config, fetch });
 }

@@ -21,9 +21,9 @@ import { migrationsOf } from "../drizzle/migrations.ts";
 /** A library's own calls. */
 export interface Library {
   migrate(): Promise<unknown>;
-  addUser(name: string): Promise<unknown>;
+  addUser: (name: string) => Promise<unknown>;
   /** In a transaction: adds a post, awaits `between`, and adds a second one. */
-  addPosts(title: string, between?: () => Promise<void>): Promise<unknown>;
+  addPosts: (title: string, between?: () => Promise<void>) => Promise<unknown>;
   usersWithPosts(): Promise<unknown>;
 }
 

@@ -265,7 +265,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
 
   test("requests have the driver's address, headers, body and cache option", async () => {
     const seen = async ({ connect }: Driver): Promise<unknown> => {
-      const send = vi.fn(fetch);
+      const send = vi.fn<typeof fetch>(fetch);
       await connect({ url: `${ground.double.url()}/app?ssl=1`, fetch: send }).execute("select ?", [
         1,
       ]);
@@ -274,8 +274,15 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
     expect(await seen(compat)).toEqual(await seen(driver));
   });
 
+  test("a response has json(), which the driver called before version 1.20", async () => {
+    const fetch = vi.fn<ReturnType<typeof compat.createFetch>>(compat.createFetch());
+    await driver.connect({ url: ground.double.url(), fetch }).execute(INSERT);
+    const response = await fetch.mock.results[0]?.value as Response;
+    expect(await response.json()).toMatchObject({ result: { insertId: "1" } });
+  });
+
   test("under Next.js a read has the driver's cache key, and a write has none", async () => {
-    const send = vi.fn(fetch);
+    const send = vi.fn<typeof fetch>(fetch);
     vi.stubGlobal("fetch", Object.assign(send, { __nextPatched: true }));
     try {
       const client = new compat.Client({ url: ground.double.url() });
