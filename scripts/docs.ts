@@ -19,6 +19,8 @@ const DIAGNOSTIC: RegExp =
 function isInternalType(message: string, file: string): boolean {
   const [, name = ""] = /private type '(\w+)/.exec(message) ?? [];
   const text = readFileSync(file, "utf8");
+  // A drop-in extends the driver's type of the same name.
+  if (new RegExp(`^import [^;]*\\b${name} as [^;]* from "[^.]`, "m").test(text)) return false;
   const imports = [...text.matchAll(/^import ([^;]*) from "(\.[^"]+)";$/gm)]
     .filter(([, , from = ""]) => !from.endsWith("../mod.ts"));
   const [, ofPackage] = /^import (?:type )?\* as (\w+) from "[^.]/m.exec(text) ?? [];

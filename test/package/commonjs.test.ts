@@ -8,7 +8,7 @@ import { entries } from "../../scripts/api.ts";
 import { run } from "../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../support/cluster/mod.ts";
 import { freePort } from "../support/cluster/place.ts";
-import { COMPAT_PROGRAM } from "./compat-program.ts";
+import { COMPAT_PROGRAM, PLANETSCALE_PROGRAM } from "./compat-program.ts";
 import { installPacked, type PackedProject, PEERS } from "./packed.ts";
 
 const TOOLS = join(import.meta.dirname, "jest/node_modules");
@@ -187,7 +187,9 @@ export const same: Holdfast = db;
   ])("TypeScript 5 with module: %s finds the types of every entry", async (module, files) => {
     write("typed.ts", TYPED);
     write("of-esm.mts", OF_ESM);
-    for (const file of ["compat.ts", "compat.mts"]) write(file, COMPAT_PROGRAM);
+    for (const file of ["compat.ts", "compat.mts"]) {
+      write(file, COMPAT_PROGRAM + PLANETSCALE_PROGRAM);
+    }
     const terms = ["--noEmit", "--strict", "--esModuleInterop", "--target", "es2022"];
     const tsc = [join(TOOLS, "typescript/bin/tsc"), ...terms, "--types", "node", "--skipLibCheck"];
     expect(await run("node", [...tsc, "--module", module, ...files], project.folder))

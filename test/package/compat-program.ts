@@ -1,8 +1,7 @@
-/** A user's program that was written for postgres.js and the drivers of Neon and PlanetScale, with only its imports changed. */
+/** A user's program that was written for postgres.js and Neon's driver, with only its imports changed. */
 export const COMPAT_PROGRAM: string = `
 import postgres, { PostgresError, type Sql, type TransactionSql } from "holdfast/compat/postgres";
 import { neon, neonConfig, NeonDbError, type NeonQueryFunction } from "holdfast/compat/neon";
-import { Client, type Config, DatabaseError, type ExecutedQuery } from "holdfast/compat/planetscale";
 
 const options: postgres.Options<{}> = { max: 1, transform: postgres.camel };
 export const sql: Sql = postgres("postgres://localhost/app", options);
@@ -27,10 +26,17 @@ export const overHttp: NeonQueryFunction<false, false> = neon("postgres://localh
 export const neonCode = (error: unknown): string | undefined => error instanceof NeonDbError ? error.code : undefined;
 // @ts-expect-error: a text needs the tag.
 overHttp("select 1");
+`;
+
+/** The same for PlanetScale's driver, which stays installed. */
+export const PLANETSCALE_PROGRAM: string = `
+import { Client, type Config, DatabaseError, type ExecutedQuery } from "holdfast/compat/planetscale";
+import { drizzle } from "drizzle-orm/planetscale-serverless";
 
 const config: Config = { url: "mysql://localhost/app", buffer: { windowMs: 1 } };
 export const found: Promise<ExecutedQuery<{ id: number }>> = new Client(config).execute<{ id: number }>("select ?", [1]);
 export const status = (error: unknown): number => error instanceof DatabaseError ? error.status : 0;
+export const client: Client = drizzle({ client: new Client(config) }).$client;
 // @ts-expect-error: a statement is a text.
-new Client(config).execute(1);
+client.execute(1);
 `;

@@ -68,13 +68,11 @@ function overDrizzle(client: Client): Library {
 }
 
 function overDrizzle1(client: Client): Library {
-  const users = core1.mysqlTable("users", {
-    id: core1.int().autoincrement().primaryKey(),
-    name: core1.varchar({ length: 50 }).notNull(),
-    at: core1.datetime({ fsp: 3 }),
-    doc: core1.json(),
-  });
-  const posts = core1.mysqlTable("posts", { author: core1.int().notNull(), title: core1.text() });
+  const posts = core1.mysqlTable("posts", (t) => ({ author: t.int().notNull(), title: t.text() }));
+  const users = core1.mysqlTable(
+    "users",
+    (t) => ({ id: t.serial().primaryKey(), name: t.text(), at: t.datetime(), doc: t.json() }),
+  );
   const db = drizzle1({
     client,
     relations: orm1.defineRelations({ users, posts }, (r) => ({
@@ -94,9 +92,9 @@ function overDrizzle1(client: Client): Library {
     addUser: (name) => db.insert(users).values({ name, at, doc }).$returningId(),
     addPosts: (title, between) =>
       db.transaction(async (tx) => {
-        await tx.insert(posts).values({ author: 1, title });
+        await tx.transaction((inner) => inner.insert(posts).values({ author: 1, title }));
         await between?.();
-        return await tx.transaction((inner) => inner.insert(posts).values({ author: 2, title }));
+        return await tx.insert(posts).values({ author: 2, title });
       }),
     usersWithPosts: () =>
       db.query.users.findMany({ with: { posts: true }, orderBy: { id: "asc" } }),
