@@ -10,6 +10,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { transactionCommand } from "../../../../src/statement/transaction-control.ts";
 import {
   type Backend,
   execute,
@@ -287,7 +288,11 @@ export class Double implements AsyncDisposable {
     // A shard joins the transaction with its first statement (go/vt/vtgate/scatter_conn.go).
     const shards = session.vitessSession.inTransaction &&
       { shardSessions: [{ transactionId: id }] };
-    const next: Session = isOpen
+    // MySQL has died after its answer. vtgate learns that only from the transaction's next statement.
+    const command = transactionCommand(query, "mysql");
+    const seemsOpen = !line.isOpen && message === undefined && command !== "commit" &&
+      command !== "rollback" && (command === "begin" || session.vitessSession.inTransaction);
+    const next: Session = isOpen || seemsOpen
       ? { ...idle, vitessSession: { ...idle.vitessSession, inTransaction: true, ...shards } }
       : idle;
     return message === undefined

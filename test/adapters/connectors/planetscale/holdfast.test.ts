@@ -185,7 +185,8 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
     await ground.pair.waitCaughtUp();
     ground.double.dropIdle();
     const other = await connector.renew().connect({ timeoutMs: 5_000 });
-    expect(await other.measure?.()).toEqual({ lagMs: 0 });
+    // MySQL counts whole seconds, so a change that is being replayed may show as 1 s.
+    await expect.poll(() => other.measure?.(), { timeout: 15_000 }).toEqual({ lagMs: 0 });
     expect(await other.rehearse?.()).toEqual({ writable: false });
 
     ground.double.fault({
