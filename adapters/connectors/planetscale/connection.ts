@@ -117,7 +117,7 @@ export class PlanetscaleConnection implements Connection {
       // Skip the `await` if there are no setup statements. The request then starts synchronously, and a `destroy()`
       // right after `run()` reports the statement as sent.
       if (this.#parts.target.setup.length > 0) await this.#setUp();
-      if (exchange?.success) await this.#beginAgain(exchange);
+      if (exchange?.success || exchange?.failure) await this.#beginAgain(exchange);
       const hasValues = params.length > 0 || exchange !== undefined;
       return await this.#statement(text, query, { ...options, hasValues, exchange });
     } finally {
@@ -137,7 +137,7 @@ export class PlanetscaleConnection implements Connection {
   /** A session takes one request at a time, and the ROLLBACK of the first attempt must not end the second. */
   async #beginAgain({ rollback, characteristics }: Exchange): Promise<void> {
     await rollback;
-    if (characteristics !== undefined) await this.#send(characteristics);
+    if (characteristics !== undefined) await this.#statement(characteristics, characteristics, {});
   }
 
   async inspect(isFull?: boolean): Promise<Inspection> {
@@ -282,6 +282,8 @@ export class PlanetscaleConnection implements Connection {
     ) {
       return broken(failure, { code: "UNAVAILABLE", phase: "answering" });
     }
+    // A BEGIN leaves nothing behind, so another connection may send it again.
+    if (step === "begins" && !isOpen && kind === "disconnected") return broken(failure, {});
     // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).
     const hasEnded = sent.inTransaction && !inTransaction;
     // No transaction outlasts a reparent.

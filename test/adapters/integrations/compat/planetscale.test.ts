@@ -12,7 +12,12 @@ import { READER } from "../../connectors/planetscale/double.ts";
 import { cloudflarePage, vitessError } from "../../connectors/planetscale/faults.ts";
 import { planetscaleGround } from "../../connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../connectors/planetscale/mysql.ts";
-import { ofMysql, REFUSALS, TRANSACTION_POOL_FULL } from "../../connectors/planetscale/vttablet.ts";
+import {
+  INTERRUPTED,
+  ofMysql,
+  REFUSALS,
+  TRANSACTION_POOL_FULL,
+} from "../../connectors/planetscale/vttablet.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -206,6 +211,16 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
         expect((await connection.execute("select * from t")).size).toBe(2);
         await connection.execute("rollback");
         expect(await stored()).toEqual(["other"]);
+      },
+    );
+
+    test.each([[INTERRUPTED.mysqlLost, 2], [ofMysql(1227, "Access denied"), 1]])(
+      "a BEGIN is sent again only if its server was lost: %s",
+      async (message, count) => {
+        ground.double.fault({ ...vitessError(message, /^BEGIN/), times: 1 });
+        await outcomeOf(connect().transaction((tx) => tx.execute(INSERT)));
+        expect(ground.double.log.filter((text) => text === "BEGIN")).toHaveLength(count);
+        expect(await stored()).toHaveLength(count - 1);
       },
     );
 
