@@ -12,12 +12,7 @@ import { READER } from "../../connectors/planetscale/double.ts";
 import { cloudflarePage, vitessError } from "../../connectors/planetscale/faults.ts";
 import { planetscaleGround } from "../../connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../connectors/planetscale/mysql.ts";
-import {
-  INTERRUPTED,
-  ofMysql,
-  REFUSALS,
-  TRANSACTION_POOL_FULL,
-} from "../../connectors/planetscale/vttablet.ts";
+import { ofMysql, REFUSALS, TRANSACTION_POOL_FULL } from "../../connectors/planetscale/vttablet.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -214,7 +209,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       },
     );
 
-    test.each([[INTERRUPTED.mysqlLost, 2], [ofMysql(1227, "Access denied"), 1]])(
+    test.each([[ofMysql(2013, "EOF"), 2], [ofMysql(1227, "Access denied"), 1]])(
       "a BEGIN is sent again only if its server was lost: %s",
       async (message, count) => {
         ground.double.fault({ ...vitessError(message, /^BEGIN/), times: 1 });
