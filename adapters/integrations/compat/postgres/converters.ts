@@ -41,7 +41,7 @@ export function convertersOf(given: object, customTypes: Reading["customTypes"])
     kind: Kind,
     name: "parse" | "serialize",
   ): Converters[Kind] => {
-    const custom = [...customTypes].filter(([, one]) => name in one).map((
+    const custom = [...customTypes].filter(([, one]) => one[name] !== undefined).map((
       [type, one],
     ) => [type, one[name]]);
     const usual = builtIn()[kind];

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { ClosedError, isHoldfastError, UsageError } from "../../../../mod.ts";
+import { ClosedError, isHoldfastError, OptionError, UsageError } from "../../../../mod.ts";
 import type { ServerFields } from "../../../shared/postgres/protocol/error-fields.ts";
 import { pgFields } from "../../../shared/query-builders/pg-fields.ts";
 import { serverErrorOf } from "../statements.ts";
@@ -58,6 +58,28 @@ export function toPostgresError(error: unknown): unknown {
   })
     .flatMap(([name, value]) => value === undefined ? [] : [[NAMES[name] ?? name, value] as const]);
   return new PostgresError(Object.fromEntries(fields), { cause: error });
+}
+
+/** The options of `connect()` that `postgres()` has under other names. */
+const OPTION_NAMES: Readonly<Record<string, string>> = {
+  "pool.max": "max",
+  "pool.maxPipeline": "max_pipeline",
+  "execution.timeout.connectionMs": "connect_timeout",
+  "keepAliveMs": "keep_alive",
+  "onNotice": "onnotice",
+  "tlsNegotiation": "sslnegotiation",
+  "url?target_session_attrs": "target_session_attrs",
+};
+
+/** The error of the `connect()` that a tag has called, with the names that the application has written. */
+export function withOwnPaths(error: unknown): unknown {
+  if (!(error instanceof OptionError)) return error;
+  return new OptionError(error.problems.map((one) => {
+    const path = one.path.replace("endpoints[0].connector.", "");
+    const seconds = path.endsWith("Ms") &&
+      { allowed: "seconds, up to a day", value: "another value" };
+    return { ...one, ...seconds, path: OPTION_NAMES[path] ?? path.replace(/^tls\b/, "ssl") };
+  }));
 }
 
 /** holdfast's driver gives advice with its option `tls`, which here is `ssl`. */

@@ -13,6 +13,7 @@ import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import type { ClientConfig } from "./config.ts";
+import { withOwnPaths } from "./errors.ts";
 
 /** The most idle clients of configurations that differ at most in their functions (our choice). */
 const MAX_IDLE = 8;
@@ -102,7 +103,11 @@ export class Clients {
       maxConnectWaitMs: connectMs,
     });
     const execution = { timeout: { connectionMs: connectMs } };
-    return connect(connector, { pool, execution, ...buffer !== undefined && { buffer } });
+    try {
+      return connect(connector, { pool, execution, ...buffer !== undefined && { buffer } });
+    } catch (error) {
+      throw withOwnPaths(error);
+    }
   }
 
   #add(db: Holdfast): void {

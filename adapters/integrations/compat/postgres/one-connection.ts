@@ -98,7 +98,7 @@ export class OneConnection {
     return result;
   }
 
-  /** After a loss of something that may be missed, the next statement fails, so that nobody goes on unawares without the transaction, role or lock. */
+  /** After a loss the next statement fails, so that nobody goes on unawares without a transaction, role or lock. */
   async #onConnection<T>(
     session: Session,
     work: (connection: ReservedConnection) => Promise<T>,
@@ -110,19 +110,20 @@ export class OneConnection {
     try {
       return await work(connection);
     } finally {
-      const isIdle = (): boolean => connection.transactionState === "idle";
-      if (this.#running === 1 && this.#hasState && this.#state.needsCheck && isIdle()) {
+      // A loss during the check is for the next statement to report.
+      const isIdle = connection.transactionState === "idle", isLost = this.#isLost;
+      if (this.#running === 1 && this.#hasState && this.#state.needsCheck && isIdle) {
         await this.#state.check(connection);
       }
       this.#running--;
-      if (this.#connection === connection) this.#keepIfNeeded(isIdle());
+      if (this.#connection === connection) this.#keepIfNeeded(isIdle, isLost);
     }
   }
 
-  #keepIfNeeded(isIdle: boolean): void {
+  #keepIfNeeded(isIdle: boolean, isLost: boolean): void {
     clearTimeout(this.#timer);
     this.#isIdle = isIdle && this.#running === 0;
-    if (this.#isLost || isIdle && !this.#hasState) this.release();
+    if (isLost || isIdle && !this.#hasState) this.release();
     else if (isIdle && this.#idleMs > 0) {
       this.#timer = setTimeout(() => this.release(), this.#idleMs);
     }

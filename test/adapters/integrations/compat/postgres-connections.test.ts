@@ -3,9 +3,10 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { attachDatabasePool } from "@vercel/functions";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { postgres as connectorOf } from "../../../../adapters/connectors/postgres/mod.ts";
 import postgres, { type Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
+import { SessionState } from "../../../../adapters/integrations/compat/postgres/session-state.ts";
 import { findHoldfastError } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
@@ -335,6 +336,22 @@ describe.skipIf(whyNoCluster())(
           expect(findHoldfastError(await failureOf(writeAfterCut(texts)))?.executed).toBe("no");
         },
       );
+
+      test("fails one statement if a lock was lost while the server was asked for it", async () => {
+        const sql = open({ ...named(), max: 1 });
+        await sql`select pg_advisory_lock(8)`;
+        const check = vi.spyOn(SessionState.prototype, "check");
+        onTestFinished(() => check.mockRestore());
+        check.mockImplementationOnce(async function (this: SessionState, connection) {
+          await terminate();
+          await this.check(connection);
+        });
+        await sql.unsafe(block("null"));
+        expect(findHoldfastError(await failureOf(sql`update notes set text = ''`))?.executed).toBe(
+          "no",
+        );
+        expect(await sql`select 1 a`).toEqual([{ a: 1 }]);
+      });
 
       test("refuses currval() of an earlier call, and runs it in a transaction", async () => {
         const sql = open({ max: 1 });

@@ -105,6 +105,21 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     }]);
   });
 
+  test.each([
+    { max: 0 },
+    { max_pipeline: NaN },
+    { connect_timeout: -1 },
+    { keep_alive: 1e9 },
+    { onnotice: 5 },
+    { sslnegotiation: "x" },
+    { target_session_attrs: "x" },
+    { port: 1e6 },
+  ])("the invalid option %j is named as it was written", async (options) => {
+    await expect(open(options as never)`select 1`).rejects.toThrow(
+      `Invalid ${Object.keys(options)[0]}:`,
+    );
+  });
+
   test("has no timeout, unless a session has one", async () => {
     const db = client(server.url, { execution: { timeout: { queryMs: 1, transactionMs: 1 } } }),
       sql = open({}, db);
