@@ -76,7 +76,7 @@ export function withOwnPaths(error: unknown): unknown {
   if (!(error instanceof OptionError)) return error;
   return new OptionError(error.problems.map((one) => {
     const path = one.path.replace("endpoints[0].connector.", "");
-    const seconds = path.endsWith("Ms") &&
+    const seconds = path in OPTION_NAMES && path.endsWith("Ms") &&
       { allowed: "seconds, up to a day", value: "another value" };
     return { ...one, ...seconds, path: OPTION_NAMES[path] ?? path.replace(/^tls\b/, "ssl") };
   }));
