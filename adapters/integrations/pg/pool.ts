@@ -281,8 +281,8 @@ function warnOfOpenTransaction(): void {
   // oxlint-disable-next-line no-console -- writes that are lost without an error must not go unnoticed
   console.warn(
     "holdfast: a pool.query() has left a transaction open. Other callers' statements may run in it, and its own outside " +
-      "it, so writes can be lost. Send a transaction on one client of pool.connect(). Under drizzle-orm/neon-serverless, " +
-      'use the Pool of "holdfast/compat/neon-serverless".',
+      "it, so writes can be lost. Send a transaction on one client of pool.connect(). drizzle-orm/neon-serverless does that " +
+      'only with the Pool of "holdfast/compat/neon-serverless".',
   );
 }
 

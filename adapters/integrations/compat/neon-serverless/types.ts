@@ -19,12 +19,10 @@ export type QueryConfig<Values = any[]> = driver.QueryConfig<Values>;
 /** A statement whose rows are arrays. */
 export type QueryArrayConfig<Values = any[]> = driver.QueryArrayConfig<Values>;
 /** The result of a statement. */
-export type QueryResult<Row extends QueryResultRow = any> = driver.QueryResult<Row>;
+export type QueryResult<Row extends driver.QueryResultRow = any> = driver.QueryResult<Row>;
 /** A result whose rows are arrays. */
 export type QueryArrayResult<Row extends any[] = any[]> = driver.QueryArrayResult<Row>;
 /** A result without its rows. */
 export type QueryResultBase = driver.QueryResultBase;
-/** A row of a result. */
-export type QueryResultRow = driver.QueryResultRow;
 /** A query that sends its own messages, such as a cursor. */
 export type Submittable = driver.Submittable;

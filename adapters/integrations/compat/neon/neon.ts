@@ -155,6 +155,10 @@ const LEVELS: Readonly<Record<string, Isolation>> = {
   Serializable: "serializable",
 };
 
+const TOGETHER =
+  "Send the statements together: sql.transaction([…]). In a migration's file remove it: Neon drops its effect";
+const TO_LISTEN = 'Listen on a Client of "holdfast/compat/neon-serverless"';
+
 const OF_REQUEST = ["connectionString", "authToken", "buffer", ...Object.keys(URL_PARTS)];
 
 /** Sends one statement, or a list as a transaction. */
@@ -178,7 +182,7 @@ async function request(
       const plan = session["~planOf"](text);
       refuseScript(plan);
       if (isAlone && !isMigrationLock(text)) {
-        refuseSessionUse(plan, "Send the statements together: sql.transaction([…])");
+        refuseSessionUse(plan, plan.left?.state === "listen" ? TO_LISTEN : TOGETHER);
       }
       return {
         text,

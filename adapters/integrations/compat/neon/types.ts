@@ -138,3 +138,9 @@ export interface NeonQueryFunction<Arrays extends boolean, Full extends boolean>
     options?: HTTPTransactionOptions<A, F>,
   ): Promise<F extends true ? FullQueryResults<A>[] : QueryRows<A>[]>;
 }
+
+/** A row of a result. */
+export interface QueryResultRow {
+  /** By the column's name. */
+  [column: string]: any;
+}

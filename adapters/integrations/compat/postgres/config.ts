@@ -86,7 +86,7 @@ export function readConfig(url: string | undefined, given: Options): Config {
   const target = {
     server: serverOf(options, parts),
     pool: poolOf(options),
-    connectMs: secondsToMs(options.connect_timeout || Infinity),
+    connectMs: secondsToMs(Number(options.connect_timeout) || Infinity),
     buffer: options.buffer,
   };
   return configOf(target, options, problems);

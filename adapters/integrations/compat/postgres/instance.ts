@@ -27,6 +27,12 @@ import type { Place } from "./query.ts";
 import type { Runner } from "./send.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
+/** For the kinds of state to which `sql.begin()` is no answer. */
+const ADVICE: Readonly<Record<string, string>> = {
+  lock:
+    "Use pg_advisory_xact_lock() in sql.begin(), or take it on sql.reserve() or with the option max: 1",
+  listen: "Use sql.listen()",
+};
 
 /** With `max: 1`, by the owner of the connections. */
 const sessions = new WeakMap<object, OneConnection>();
@@ -69,7 +75,7 @@ export class Instance implements Place {
     return this.withSession((session) => {
       const plan = session["~planOf"](text), one = this.#oneConnection();
       if (!one && controlsTransaction(plan)) throw refusal("UNSAFE_TRANSACTION", USE_SESSION);
-      if (!one) refuseSessionUse(plan, USE_SESSION);
+      if (!one) refuseSessionUse(plan, ADVICE[plan.left?.state ?? ""] ?? USE_SESSION);
       this.#note(plan);
       if (one) return one.run(session, plan, (on) => work(on, plan));
       // Only a reserved connection returns each result of a script.
@@ -85,7 +91,9 @@ export class Instance implements Place {
       this.#note(plan);
       this.#oneConnection()?.noteStatement(plan);
       if (plan.classification.leavesState) this.#withState.add(on);
-      return work(on, plan);
+      return plan.control && "savepoint" in on
+        ? work(on, plan).catch(adviseOneSession)
+        : work(on, plan);
     };
     return { config: this.config, handle: this.handle && on, run };
   }
@@ -217,6 +225,13 @@ export class Instance implements Place {
     this.#clients?.giveBack(this.#db);
     this.#db = undefined;
   }
+}
+
+/** holdfast's transactions refuse a `commit` among their statements, which a migration's file may have. */
+function adviseOneSession(error: unknown): never {
+  if (!(error instanceof UsageError)) throw error;
+  const advice = "Remove begin and commit, also from a migration's file, or use the option max: 1";
+  throw new UsageError(`${error.message}. ${advice}`, { cause: error });
 }
 
 function destroyed(): Error {

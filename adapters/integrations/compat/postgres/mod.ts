@@ -19,8 +19,8 @@ import { PostgresError } from "./errors.ts";
 import { rootTag } from "./root-tag.ts";
 // deno-fmt-ignore
 import type {
-  ArrayParameter, Column, ConnectionParameters, CustomTypes, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest,
-  MaybeRow, Notice, NoTypes, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PostgresType,
+  ArrayParameter, Column, ColumnList, ConnectionParameters, CustomTypes, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest,
+  MaybeRow, Notice, NoTypes, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PendingRequest, PostgresType,
   ReservedSql, ResultMeta, Row, RowList, Serializable, SerializableParameter, Sql, TransactionSql,
   UnsafeQueryOptions, ValuesOf,
 } from "./types.ts";
@@ -69,8 +69,8 @@ declare namespace postgres {
   };
   // deno-fmt-ignore
   export type {
-    ArrayParameter, Column, ConnectionParameters, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest, MaybeRow,
-    Notice, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PostgresType, ReservedSql, ResultMeta,
+    ArrayParameter, Column, ColumnList, ConnectionParameters, Fragment, Helper, ISql, JSONValue, ListenMeta, ListenRequest, MaybeRow,
+    Notice, Options, Parameter, ParameterOrFragment, ParameterOrJSON, ParsedOptions, PendingQuery, PendingRequest, PostgresType, ReservedSql, ResultMeta,
     Row, RowList, Serializable, SerializableParameter, Sql, TransactionSql, UnsafeQueryOptions,
     PostgresError as Error,
   };

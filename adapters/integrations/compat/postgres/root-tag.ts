@@ -9,6 +9,7 @@ import { leftOut } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { PostgresError, rethrow } from "./errors.ts";
 import { Instance } from "./instance.ts";
+import { reserve } from "./reserved-tag.ts";
 import { CLOSE } from "./send.ts";
 import { tagOf } from "./tag.ts";
 import { begin, type Work } from "./transactions.ts";
@@ -20,18 +21,7 @@ export function rootTag(config: Config): Sql {
     begin: (first: string | Work, second?: Work) =>
       (typeof first === "function" ? begin(instance, "", first) : begin(instance, first, second))
         .catch(rethrow),
-    reserve: () =>
-      new Promise((onReserved, onError) => {
-        instance.withConnection((connection) =>
-          new Promise((released) => {
-            onReserved(
-              Object.assign(tagOf(instance.placeOn(connection)), {
-                release: () => released(undefined),
-              }),
-            );
-          })
-        ).catch(onError);
-      }).catch(rethrow),
+    reserve: () => reserve(instance),
     listen: (...given: Parameters<Instance["listen"]>) => instance.listen(...given).catch(rethrow),
     end: instance.end.bind(instance),
     options: optionsOf(config),

@@ -190,6 +190,11 @@ export type Fragment = PendingQuery<any>;
 /** The options of `sql.unsafe()`. `prepare` has no effect: holdfast prepares a statement where nobody can observe it. */
 export type UnsafeQueryOptions = Optional<Record<"prepare" | "simple", boolean>>;
 
+/** The result of `sql.notify()`. */
+export type PendingRequest = Promise<RowList>;
+/** The columns of a result. */
+export type ColumnList<Name = string> = Column<Name & string>[];
+
 /** One listener of `sql.listen()`. */
 export interface ListenMeta {
   /** Ends its subscription. */
@@ -238,7 +243,7 @@ export interface ISql<Types extends Record<string, unknown> = NoTypes> {
   /** The same as `typed`. */
   types: this["typed"];
   /** Sends a notification. */
-  notify(channel: string, payload: string): Promise<RowList>;
+  notify(channel: string, payload: string): PendingRequest;
 }
 
 /** The tag that `postgres()` returns. */

@@ -369,6 +369,30 @@ describe.skipIf(whyNoCluster())(
       ]);
     });
 
+    test("under Kysely a lock that would end with its statement fails, and one that can be used does not", async () => {
+      const lock = kyselySql<{ got: boolean }>`select pg_try_advisory_lock(42) got`;
+      const [first, second] = [kyselyOver(dropIn()), kyselyOver(dropIn())];
+      await expect(kyselySql`select pg_advisory_lock(41)`.execute(first)).rejects.toThrow(
+        "db.connection()",
+      );
+      await expect(kyselySql`select pg_try_advisory_lock(40)`.execute(first)).rejects.toThrow(
+        "max: 1",
+      );
+      await first.connection().execute(async (own) => {
+        expect((await lock.execute(own)).rows).toEqual([{ got: true }]);
+        expect((await lock.execute(second)).rows).toEqual([{ got: false }]);
+        expect((await kyselySql`select 1 where pg_try_advisory_lock(42)`.execute(second)).rows)
+          .toEqual([]);
+      });
+      expect(
+        (await kyselySql`select pg_advisory_lock(43)`.execute(kyselyOver(dropIn({ max: 1 })))).rows,
+      ).toHaveLength(1);
+      const warn = vi.spyOn(console, "warn");
+      onTestFinished(() => warn.mockRestore());
+      await kyselySql`set work_mem = '5MB'`.execute(first);
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining("SET has no effect"));
+    });
+
     test("the libraries take the tag without a cast, and it keeps its own types", async () => {
       const sql = dropIn(), db = drizzle0(sql);
       expectTypeOf(drizzle1({ client: dropIn() }).$client).toEqualTypeOf<Sql>();

@@ -80,6 +80,12 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     ["begin on a pool", (sql) => sql`begin`, "UNSAFE_TRANSACTION: Use sql.begin()"],
     ["set on a pool", (sql) => sql`set search_path = app`, "max: 1"],
     ["a lock on a pool", (sql) => sql`select pg_advisory_lock(1)`, "sql.reserve()"],
+    ["listen on a pool", (sql) => sql`listen news`, "sql.listen()"],
+    [
+      "a commit in a transaction",
+      (sql) => sql.begin((tx) => tx.unsafe("begin; select 1; commit")),
+      "max: 1",
+    ],
     ["a text for a boolean", (sql) => sql`select ${"true"}::bool`, "Pass true or false"],
     ["an object for a text", (sql) => sql`select ${{ a: 1 }}::text`, "sql.json()"],
     ["values in parentheses", (sql) => sql`select 1 in (${sql([1])})`, "without parentheses"],
@@ -118,6 +124,10 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     await expect(open(options as never)`select 1`).rejects.toThrow(
       `Invalid ${Object.keys(options)[0]}:`,
     );
+  });
+
+  test("takes connect_timeout=0 in the URL for no timeout", async () => {
+    expect(await open({}, `${server.url}?connect_timeout=0`)`select 1 a`).toEqual([{ a: 1 }]);
   });
 
   test("has no timeout, unless a session has one", async () => {
