@@ -56,16 +56,26 @@ describe("every entry of the packed package", () => {
       .toEqual(Object.keys(entries()).sort());
   });
 
+  const DENO = ["run", "--node-modules-dir=manual", "--no-remote", "--cached-only"];
   test.each([
-    ["Node", "node", []],
-    ["Deno", "deno", ["run", "--node-modules-dir=manual", "--no-remote", "--cached-only"]],
-    ["Bun", "bun", ["run"]],
-  ])("can be imported in %s", async (place, command, args) => {
+    ["Node", "node", [], NAMES],
+    ["Deno", "deno", [...DENO, "--allow-env"], NAMES],
+    // Neon's package reads the environment when it is loaded.
+    [
+      "Deno without permissions",
+      "deno",
+      DENO,
+      NAMES.filter((name) => !name.endsWith("neon-serverless")),
+    ],
+    ["Bun", "bun", ["run"], NAMES],
+  ])("can be imported in %s", async (place, command, args, names) => {
     const file = join(project.folder, `${place.toLowerCase()}.mjs`);
-    writeFileSync(file, `${program(NAMES)}\nconsole.log(JSON.stringify(told));\n`);
+    writeFileSync(file, `${program(names)}\nconsole.log(JSON.stringify(told));\n`);
     const ended = await run(command, [...args, file], project.folder);
     expect([ended.code, ended.stderr]).toEqual([0, ""]);
-    expect(JSON.parse(ended.stdout)).toEqual(expected);
+    expect(JSON.parse(ended.stdout)).toEqual(
+      Object.fromEntries(names.map((name) => [name, expected[name]])),
+    );
   });
 
   /** One module, as the place's bundler makes it. */

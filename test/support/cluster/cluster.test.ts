@@ -159,6 +159,8 @@ describe.skipIf(missing)(`stop() ${missing ?? ""}`, { timeout: 60_000 }, () => {
       // What SIGKILL leaves is swept by whoever starts a cluster next.
       if (end === "SIGKILL") {
         spawnSync(process.execPath, [program, "sweep"]);
+        // Another test's process may have begun that first.
+        await until(() => !existsSync(folder), { what: "the sweep's end" });
       }
       expect(pids.filter(alive)).toEqual([]);
       expect(existsSync(folder)).toBe(false);
