@@ -72,6 +72,8 @@ export interface ValueFormat {
   readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
   /** A parameter's text for its type. For a domain that is the base type, and `declared` its own. `undefined` leaves it to the connector. */
   readonly encode: (value: unknown, type: number, declared?: number) => string | undefined;
+  /** Whether `encode` leaves the statement's strings for JSON as they are, in place of quoting them. */
+  readonly keepsJsonTexts?: boolean;
   /** Restores in a decoded row what its values have lost of the database's texts. */
   readonly correct?: (row: Row, fields: readonly Field[], textAt: (i: number) => unknown) => Row;
 }

@@ -18,6 +18,8 @@ import {
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
+  JSON_TYPE,
+  JSONB,
   STRING_TYPES,
   TEXT,
   TIMESTAMPTZ,
@@ -105,6 +107,13 @@ export class StatementValues implements ValueFormat {
   get needsFormat(): boolean {
     return this.#serializers.length > 0 ||
       this.values.some((value) => typeof value === "object" && value !== null && !isDate(value));
+  }
+
+  /** As under Drizzle 0.45. Such a statement can stay prepared, which saves a round trip. */
+  get keepsJsonTexts(): boolean {
+    const { serializers } = this.#config;
+    return Object.hasOwn(serializers, JSON_TYPE) && Object.hasOwn(serializers, JSONB) &&
+      !this.values.some((one) => this.#mayBeSerialized(unwrapped(one)));
   }
 
   encode(given: unknown, type: number, declared: number = type): string | undefined {

@@ -73,6 +73,7 @@ function optionsOf(on: Runner, { parameters, config, form }: Request, more?: obj
   if (!isCorrected && form !== "raw" && !parameters.needsFormat) return options;
   const value = {
     encode: parameters.encode.bind(parameters),
+    keepsJsonTexts: parameters.keepsJsonTexts,
     correct: isCorrected ? rowCorrection(config) : undefined,
   };
   return Object.defineProperty(options, "values", { value });

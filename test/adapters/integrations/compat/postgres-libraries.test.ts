@@ -320,6 +320,18 @@ describe.skipIf(whyNoCluster())(
         expect([...pids].map((pid) => ({ pid, at: AT }))).toEqual([row]);
       });
 
+      test("keeps an insert of JSON prepared", async () => {
+        await migrated(dropIn);
+        const sql = dropIn({ max: 1 }), db = release.open(sql);
+        for (let i = 0; i < 5; i++) {
+          await db.insert(release.authors).values({ name: `n${i}`, doc: { i } });
+        }
+        expect(
+          await sql`select from pg_prepared_statements where statement like 'insert into "authors"%'`,
+        ).toHaveLength(1);
+        expect(await sql`select doc from authors where name = 'n4'`).toEqual([{ doc: { i: 4 } }]);
+      });
+
       test("waits through a restart, in which the driver fails", async () => {
         await migrated(dropIn);
         const { authors, open } = release;

@@ -209,10 +209,11 @@ function keepsStatements({ status, descriptions }: PlanningContext): boolean {
 }
 
 function mayKeepTypes(
-  { params, options, hasRawStrings: raw }: Step,
+  { params, options, hasRawStrings, format }: Step,
   description: Description,
   context: PlanningContext,
 ): boolean {
+  const raw = hasRawStrings || format?.keepsJsonTexts === true;
   const { prepare, mayStay, settings } = options;
   return prepare && mayStay !== false && context.prepares &&
     areTypesStable(description, params, raw, context.status.isUtc && !setsZone(settings));
