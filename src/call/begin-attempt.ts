@@ -15,8 +15,9 @@ import { PipelinedAttempt } from "./pipelined-attempt.ts";
 export function createAttempt<R>(endpoint: HealthEndpoint, operation: Operation): Attempt<R> {
   const pool = operation.scope.poolOf(endpoint);
   if (endpoint.connector.gate?.isNeeded()) return new GatedAttempt(endpoint, operation, pool);
-  const lane = pool.pipelines.isOn ? laneOf(operation, pool) : "alone";
   const mayBeEarly = "earlyReads" in pool;
+  // A request's pool is always new, and its platform pipelines nothing.
+  const lane = pool.pipelines.isOn ?? !mayBeEarly ? laneOf(operation, pool) : "alone";
   if (lane === "alone" && !mayBeEarly) return new Attempt(endpoint, operation, pool);
   const created = new (mayBeEarly ? EarlyAttempt : PipelinedAttempt)<R>(endpoint, operation, pool);
   created.lane = lane;

@@ -1,6 +1,6 @@
 /**
- * An attempt whose text is known to be quick, and may share a connection with others (`pool/pipelining/`); or to be slow,
- * and has to pass the bulkhead.
+ * An attempt that may share a connection with others if its text is quick (`pool/pipelining/`); or whose text is known to
+ * be slow, and has to pass the bulkhead.
  *
  * @module
  */
@@ -16,7 +16,8 @@ import { isAnswerInDoubt } from "./replaced-primary.ts";
 import type { Lease, Waiter } from "../pool/lease.ts";
 import { Pipeline, type PipelineMember } from "../pool/pipelining/pipeline.ts";
 import type { Lane } from "../pool/pipelining/rules/limits.ts";
-import { isQuick, type StatementCost } from "../time/statement-cost.ts";
+import type { StatementCost } from "../time/statement-cost.ts";
+import { mayShare } from "../pool/pipelining/choose-lane.ts";
 import { recordCost } from "../pool/pipelining/record-cost.ts";
 import { sendPipelined } from "./operation.ts";
 import { asFailure } from "../pool/pool-failure.ts";
@@ -45,13 +46,12 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     return this.operation.plan.cost;
   }
 
-  /** Asked anew each time: the text may have turned out slow while the call waited. */
-  #isQuick(): boolean {
-    return (this.lane === "read" || this.lane === "write") && isQuick(this.cost);
+  get mayShare(): boolean {
+    return mayShare(this.operation, this.lane, this.pool);
   }
 
   protected override acquire(): void {
-    if (!this.#isQuick()) return super.acquire();
+    if (!this.mayShare) return super.acquire();
     if (this.pool.pipelines.addArrival(this, this.operation.now)) {
       this.timer.set(this.operation.now);
     } else super.acquire();
@@ -59,7 +59,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   /** Begins a pipeline, if the connection takes the statement that way. */
   protected override send(lease: Lease): Promise<Answer<R>> | undefined {
-    if (!this.#isQuick()) return super.send(lease);
+    if (!this.mayShare) return super.send(lease);
     const pipeline = new Pipeline(this.pool, lease, this, this.timer.runAt);
     if (!sendPipelined(this.endpoint, pipeline, this.operation)) return super.send(lease);
     this.#pipeline = pipeline;
@@ -69,7 +69,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   join(pipeline: Pipeline): boolean {
     const { hasWaited } = this.timer;
-    if (hasWaited && !(this.#isQuick() && this.#mayUse(pipeline.lease))) return false;
+    if (hasWaited && !this.#mayUse(pipeline.lease)) return false;
     if (!sendPipelined(this.endpoint, pipeline, this.operation)) return false;
     if (hasWaited) this.timer.runAt = pipeline.beganAt;
     this.hold(pipeline.lease);
@@ -150,7 +150,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     this.timer.waitsFrom(deadlineTimers.awake(now));
     deadlineTimers.remove(this.timer);
     this.timer.set(now);
-    this.pool.requeue(this);
+    // With one connection it was ahead of all calls that wait, also of those with the same time.
+    this.pool.requeue(this, this.pool.permits.most === 1 ? -Infinity : this.waitsSince);
   }
 
   /** The failure of the statement before it has counted for the endpoint already. */

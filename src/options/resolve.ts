@@ -79,12 +79,13 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const { rampMs, closeTimeoutMs, observer, pool, probe } = given;
   const preference = read(given["readPreference"], readPreference) ??
     { ...group("readPreference"), mode: "primary", tags: [] };
+  const first = endpoints[0]?.connector;
   const settings = {
     readPreference: { ...preference, source: "client" },
     balance: read(given["balance"], readBalance) ?? DEFAULT_BALANCING,
     execution,
-    maxConnectWaitMs: endpoints[0]?.connector?.maxConnectWaitMs ?? Infinity,
-    knownAddress: endpoints[0]?.connector?.knownAddress,
+    maxConnectWaitMs: first?.maxConnectWaitMs ?? Infinity,
+    knownAddress: first?.knownAddress,
     circuit,
     retryBudget: group("retryBudget"),
     isRetryBudgetGiven: given["retryBudget"] !== undefined,
@@ -94,6 +95,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
       isAcquireTimeoutGiven: pool?.acquireTimeoutMs !== undefined,
       isMaxDefault: pool?.max === undefined,
       isMaxConnectingDefault: pool?.maxConnecting === undefined,
+      opensAtOnce: first?.opensAtOnce === true,
       connectTimeoutMs: execution.timeout.connectionMs,
     },
     probe: { ...group("probe"), isIntervalGiven: probe?.intervalMs !== undefined },

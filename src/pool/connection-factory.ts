@@ -1,11 +1,13 @@
 /**
  * Opens a pool's connections: when a caller has waited long enough, or when there are fewer than
- * the minimum. It opens a few at a time, and pauses at a server that has just refused one.
+ * the minimum. It opens a limited number at a time (`rules/connect-ramp.ts`), and pauses at a server
+ * that has just refused one.
  *
  * @module
  */
 
-import { connectsToBegin, mayGrow, type PermitLimits } from "./rules/permits.ts";
+import { afterLogin, type ConnectRamp, freshRamp, lowered, rampAt } from "./rules/connect-ramp.ts";
+import { connectsToBegin, mayGrow } from "./rules/permits.ts";
 import { mayLackCaller } from "../outcomes/about-server.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { ConnectReason } from "../model/connection-event.ts";
@@ -47,7 +49,7 @@ const WAITS_SPAN_MS = 1_000;
 export class ConnectionFactory {
   #connector: Connector;
   readonly #host: PoolParts;
-  readonly #coldLimits: PermitLimits;
+  #ramp: ConnectRamp;
   readonly #cancels: CancelSet = new Set();
   /** Whether to keep the minimum open. */
   #isWarm = false;
@@ -70,7 +72,7 @@ export class ConnectionFactory {
 
   constructor(connector: Connector, host: PoolParts) {
     this.#connector = connector;
-    this.#coldLimits = { ...host.limits, min: 0 };
+    this.#ramp = freshRamp(host.limits);
     this.#host = host;
   }
 
@@ -83,7 +85,19 @@ export class ConnectionFactory {
   /** Begins as many connects as are worth it now. */
   grow(): void {
     // Every call that queues at a full pool comes here: it must not read the clock or allocate.
-    if (!this.#host.isClosed && mayGrow(this.#host.permits, this.#host.limits)) this.#growNow();
+    if (!this.#host.isClosed && this.#hasRoom) this.#growNow();
+  }
+
+  /** Time only lowers the ramp's limit, so `false` needs no look at the clock. */
+  get #hasRoom(): boolean {
+    const { permits, limits } = this.#host;
+    return mayGrow(permits, limits.min, this.#ramp.maxConnecting);
+  }
+
+  #hasRoomAt(now: number): boolean {
+    const { permits, limits } = this.#host;
+    this.#ramp = rampAt(this.#ramp, limits, permits.connecting, now);
+    return this.#hasRoom;
   }
 
   /**
@@ -97,8 +111,8 @@ export class ConnectionFactory {
   }
 
   #mayOpenSpare(now: number): boolean {
-    const { isClosed, keeps, permits, limits } = this.#host;
-    return !isClosed && keeps && now >= this.#pausedUntil && mayGrow(permits, limits);
+    const { isClosed, keeps } = this.#host;
+    return !isClosed && keeps && now >= this.#pausedUntil && this.#hasRoomAt(now);
   }
 
   /** The end of the pause after a refused connection. Any new connection ends it, also that of a probe. */
@@ -130,15 +144,16 @@ export class ConnectionFactory {
   }
 
   #growNow(): void {
-    const { permits, leases, waiters, counts, limits } = this.#host;
+    const { permits, leases, waiters, counts } = this.#host;
     if (permits.waiting === 1 && waiters.at(0)?.wasRefused && leases.size > 0) return;
     const now = this.#host.clock.now();
+    if (!this.#hasRoomAt(now)) return;
     if (counts.fullPause && permits.waiting > 0) {
       return this.#growAtFullServer(counts.fullPause, now);
     }
     const isPausing = now < this.#pausedUntil;
     if (!isPausing || leases.size === 0) this.#beginConnects(now, isPausing);
-    if (permits.waiting > permits.connecting && mayGrow(permits, limits)) {
+    if (permits.waiting > permits.connecting && this.#hasRoom) {
       this.#growLater(now, this.#pausedUntil);
     }
   }
@@ -150,7 +165,7 @@ export class ConnectionFactory {
     const isWarm = this.#isWarm && !isPausing && !isForCallers;
     const wanted = connectsToBegin(
       permits,
-      isWarm ? limits : this.#coldLimits,
+      { min: isWarm ? limits.min : 0, maxConnecting: this.#ramp.maxConnecting },
       (place) => this.#waitLeftMs(place, now) <= 0,
     );
     for (let n = wanted; n > 0; n--) void this.connect();
@@ -193,6 +208,11 @@ export class ConnectionFactory {
     this.#connector = connector;
     this.#refusedAt = -Infinity;
     cancelAll(this.#cancels);
+  }
+
+  /** A login has failed, or a connection in use was lost. */
+  lowerRamp(): void {
+    this.#ramp = lowered(this.#host.limits, this.#host.clock.now());
   }
 
   /** Cancels the connects under way. That is no refusal by the server. */
@@ -268,12 +288,15 @@ export class ConnectionFactory {
       permits.connecting--;
       counts.refusal = undefined;
       counts.fullPause = undefined;
-      recordConnect(counts, clock.now() - askedAt);
+      const now = clock.now();
+      recordConnect(counts, now - askedAt);
+      this.#ramp = afterLogin(this.#ramp, host.limits, now - askedAt, now);
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);
     } catch (thrown) {
       early?.end();
       permits.connecting--;
+      this.lowerRamp();
       if (isRefill && mayLackCaller(thrown as Failure, this.#connector)) {
         // The next caller has its own credentials. The next health check warms the pool again.
         this.#isWarm = false;

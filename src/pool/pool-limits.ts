@@ -5,7 +5,7 @@
  */
 
 import type { ConnectSlots } from "../ports/connect-slots.ts";
-import type { PermitLimits } from "./rules/permits.ts";
+import type { RampLimits } from "./rules/connect-ramp.ts";
 import type { CloseReason, ConnectReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
@@ -13,11 +13,9 @@ import type { Clock, Runtime } from "../ports/runtime.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 
 /** The pool's limits. */
-export interface PoolLimits extends PermitLimits {
+export interface PoolLimits extends RampLimits {
   /** The application set no `max`: `raiseDefaultPoolMax` may raise it. @default {false} */
   readonly isMaxDefault?: boolean;
-  /** The application set no `maxConnecting`. @default {false} */
-  readonly isMaxConnectingDefault?: boolean;
   /** The most statements in one pipeline. @default {1}: no pipelining */
   readonly maxPipeline?: number;
   /** Whether writes are pipelined too. @default {false} */

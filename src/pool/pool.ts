@@ -249,6 +249,7 @@ export class Pool implements PoolParts {
     }
     this.permits.inUse--;
     lease.connection.destroy();
+    this.#factory.lowerRamp();
     this.left(lease, because);
   }
 

@@ -50,7 +50,8 @@ export class RequestPool extends Pool {
     const maxConnecting = limits.isMaxConnectingDefault
       ? MAX_CONNECTIONS_PER_ENDPOINT
       : limits.maxConnecting;
-    super(endpoint.connector, environment, { ...limits, maxConnecting }, watch);
+    // At a silent server, more would take the few pending connects that Cloudflare allows a request.
+    super(endpoint.connector, environment, { ...limits, maxConnecting, opensAtOnce: false }, watch);
     this.#environment = environment;
     this.waitUntil = environment.waitUntil;
     this.#connector = endpoint.connector;

@@ -494,6 +494,8 @@ export interface Connector {
   readonly knownAddress?: { readonly hasAnswered: boolean };
   /** @internal Another driver's connect timeout, which also ends a call's wait for a server that gives no connection. */
   readonly maxConnectWaitMs?: number;
+  /** @internal For a drop-in's own client: the driver that it replaces opens all connections that it needs at once. */
+  readonly opensAtOnce?: boolean;
   /** The address at which replicas reach this server (`host:port`). Absent: unknown. */
   readonly followAt?: string;
   /**

@@ -92,9 +92,10 @@ export function isNew({ ms }: StatementCost): boolean {
   return Number.isNaN(ms);
 }
 
-/** The server time to expect of a quick text. */
+/** The server time to expect of a text. One that has not run yet counts as barely quick. */
 export function expectedMs({ ms, prior }: StatementCost): number {
-  return prior?.ms ?? ms;
+  const knownMs = prior?.ms ?? ms;
+  return Number.isNaN(knownMs) ? QUICK_MS : knownMs;
 }
 
 export function isSlow({ ms }: StatementCost): boolean {

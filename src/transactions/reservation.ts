@@ -27,9 +27,10 @@ import type { Plan } from "../statement/statement-cache.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import { isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin, plainBeginCommand } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
+import { Gathering } from "./gathering.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { findPrimaryAgain, isReplacedPrimary } from "./pinned-statement.ts";
-import { endStatement } from "./queued-statement.ts";
+import { endStatement, type QueuedStatement } from "./queued-statement.ts";
 import { commitsRefused, rollBackInstead } from "./refused-statement.ts";
 import { refuseWithoutSessions, watchLimits } from "./reserve-limits.ts";
 import {
@@ -54,6 +55,7 @@ import {
   stateOf,
   undoesConnectQuery,
 } from "./reserved-statement.ts";
+import { mayGoTogether, runTogether } from "./reserved-steps.ts";
 import { loseIfUnusable, MAX_EXCHANGES, prepareRetry, type ReservedRun } from "./reserved-run.ts";
 import { isStep, judgeOne, runOne, runsSteps, sendSteps } from "./steps.ts";
 
@@ -85,6 +87,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   idleFailure: Failure | undefined;
   /** The statements that a connection has to run before it replaces the present one. */
   setUp: (() => readonly ReservedCall[]) | undefined;
+  /**
+   * Whether the statements that start together in a transaction are sent together, as in `db.transaction()`. Only for a
+   * holder whose statements have no timeouts, signals or traces of their own.
+   */
+  sendsTogether = false;
+  #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
   readonly #endTurn = (): number => this.#openTurns--;
@@ -208,7 +216,41 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   run<R = Row>(call: ReservedCall, wrap?: <T>(turn: Promise<T>) => Promise<T>): Promise<Result<R>> {
     const refusal = this.#released ? new ClosedError(RELEASED) : this.refusal();
     if (refusal) return Promise.reject(refusal);
-    return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
+    if (!this.sendsTogether || !mayGoTogether(this, call)) {
+      return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
+    }
+    const result = this.#gather(call) as Promise<Result<R>>;
+    return wrap?.(result) ?? result;
+  }
+
+  #gather(call: ReservedCall): Promise<Result> {
+    if (!this.#gathering?.isOpen) {
+      this.#gathering = new Gathering(this, { run: (queue) => this.#runGathered(queue) });
+      this.#openTurns++;
+      void this.#gathering.ended.then(this.#endTurn);
+    }
+    return this.#gathering.add(call);
+  }
+
+  /** A statement goes alone while it may have to move to another connection, or can only fail. */
+  async #runGathered(queue: QueuedStatement[]): Promise<void> {
+    const { call } = queue[0] as QueuedStatement; // it is not called without one
+    const isSettled = !this.begin && stateOf(this) === "open" && !this.#movable?.canMove;
+    if (queue.length === 1 || !isSettled || this.isReplaced(this.endpoint as HealthEndpoint)) {
+      const result = await this.#run(call);
+      return queue.shift()?.onResult?.(result);
+    }
+    const run = this.#startRun(call, false);
+    this.#hasWritten ||= queue.some((one) => mayHaveWritten(this, this.planOf(one.call)));
+    try {
+      await runTogether(this, queue, run.leftMs());
+    } catch (thrown) {
+      const error = this.#withLoss(reservedError(this, thrown));
+      loseIfUnusable(this, run, error);
+      throw error;
+    } finally {
+      this.#endRun();
+    }
   }
 
   /** What is asked for later waits for `turn`, also if that fails. */
@@ -406,9 +448,13 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
       this.#mayHaveCommitted ||= isHoldfastError(error) && error.executed !== "no";
       endStatement(this.begin, { error: thrown });
       endStatement(statement, { error });
-      // Closed during the statement: the reason for that says more than "connection broken".
-      throw this.#loss && isHoldfastError(error) ? this.#lostError(error.executed) : error;
+      throw this.#withLoss(error);
     }
+  }
+
+  /** If the connection was closed during a statement, the reason for that says more than "connection broken". */
+  #withLoss(error: unknown): unknown {
+    return this.#loss && isHoldfastError(error) ? this.#lostError(error.executed) : error;
   }
 
   /** The error of a statement on a lost connection. The first one gets the reason, later ones a `ClosedError`. */

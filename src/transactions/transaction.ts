@@ -25,6 +25,7 @@ import { endLocks, namesLock } from "../call/end-locks.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { notCommitted } from "./refused-statement.ts";
 import { Savepoints } from "./savepoints.ts";
+import { Gathering } from "./gathering.ts";
 import {
   controlStatement,
   type QueuedStatement,
@@ -34,18 +35,7 @@ import { tooLate, type TransactionConnection } from "./transaction-connection.ts
 
 export type { TransactionCall };
 
-/**
- * Statements that are asked for within so many microtasks count as started together: a query builder takes a few (our
- * choice). They are counted because no event says that the application has asked for its last one.
- */
-const GATHER_MICROTASKS = 8;
-
 const LISTENS = /^\s*listen\b/i;
-
-/** A statement whose caller waits for it alone. */
-interface AskedStatement extends QueuedStatement {
-  readonly reject: (error: unknown) => void;
-}
 
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
@@ -57,8 +47,7 @@ export class OpenTransaction {
   #hasWorked = false;
   /** A transaction that only listens is refused: that takes effect with the commit, and then the connection is closed. */
   #listenRefusal: string | undefined;
-  /** The statements of the last turn, while it has not begun and others may join it. */
-  #gathered: AskedStatement[] | undefined;
+  #gathering: Gathering | undefined;
   #deferred: QueuedStatement[] = [];
 
   constructor(connection: TransactionConnection) {
@@ -90,7 +79,6 @@ export class OpenTransaction {
 
   /** Fails the transaction, after the statements already asked for. */
   refuse(error: unknown): void {
-    this.#gathered = undefined;
     this.connection.noteRefusedInTurn(error);
   }
 
@@ -217,36 +205,18 @@ export class OpenTransaction {
 
   /** Runs `task` after all that was asked for before, also if that fails. */
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
-    this.#gathered = undefined;
     const turn = this.connection.lastTurn.then(task);
     this.connection.lastTurn = turn.catch(() => {});
     return turn;
   }
 
-  /** Adds a statement to the last turn if that has not begun, so that statements started together are sent together. */
   #gather(call: InsideCall): Promise<Result> {
+    const { connection } = this;
     this.#noteSessionUse(call);
-    if (!this.#gathered) {
-      this.#gathered = [];
-      this.connection.lastTurn = this.#runGathered(this.#gathered);
+    if (!this.#gathering?.isOpen) {
+      this.#gathering = new Gathering(connection, connection);
     }
-    return new Promise((onResult, reject) => this.#gathered?.push({ call, onResult, reject }));
-  }
-
-  /** Never rejects. */
-  async #runGathered(queue: AskedStatement[]): Promise<void> {
-    const before = this.connection.lastTurn;
-    // Once the turn before has ended, each further wait for it takes one microtask.
-    for (let count = 0; count <= GATHER_MICROTASKS; count++) await before;
-    if (this.#gathered === queue) this.#gathered = undefined;
-    // The statements that the server skipped after a failure are sent again: each caller gets the server's own answer.
-    while (queue.length > 0) {
-      try {
-        await this.connection.run(queue);
-      } catch (error) {
-        queue.shift()?.reject(error);
-      }
-    }
+    return this.#gathering.add(call);
   }
 
   #runNow(call: InsideCall): Promise<Result> {

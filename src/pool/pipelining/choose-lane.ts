@@ -6,6 +6,7 @@
 
 import type { Safety } from "../../model/statement.ts";
 import type { Pool } from "../pool.ts";
+import type { PoolClient } from "../state.ts";
 import { type Lane, MIN_TIMEOUT_MS } from "./rules/limits.ts";
 import { isNew, isQuick, isSlow } from "../../time/statement-cost.ts";
 import type { Plan } from "../../statement/statement-cache.ts";
@@ -16,6 +17,7 @@ const MANY_TEXTS = 256;
 
 /** The fields of a call's state (`call/state.ts`) that decide its lane. */
 export interface LaneOperation {
+  readonly scope: { readonly client: PoolClient };
   readonly plan: Plan;
   readonly work: "read" | "write";
   readonly safety: Safety;
@@ -32,7 +34,7 @@ export interface LaneOperation {
   readonly hedge: object | undefined;
 }
 
-/** How the call's statement may use a connection. */
+/** How the call's statement may use a connection. Whether it is quick enough to share one is asked later (`mayShare`). */
 export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   const { plan: { cost, session, classification }, pinnedConnection } = operation;
   if (pinnedConnection !== undefined || operation.isSecondCopy || operation.native?.owner) {
@@ -41,7 +43,7 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   const onlyReads = operation.work === "read" && !operation.mayWrite &&
     classification.intent === "read";
   if (onlyReads && isNew(cost) && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
-  if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
+  if (isSlow(cost)) return "slow";
   if (operation.timeoutMs < MIN_TIMEOUT_MS || operation.isolate !== undefined) return "alone";
   if (operation.batch) {
     return operation.batch.runPipelined === undefined ? "alone" : "read";
@@ -52,6 +54,19 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   if (!isPlain) return "alone";
   if (onlyReads) return "read";
   return pipelines.takesWrites ? laneOfWrite(operation) : "alone";
+}
+
+/** Whether a statement may be part of a pipeline now. Its text may have proved quick, or slow, while the call waited. */
+export function mayShare(operation: LaneOperation, lane: Lane, pool: Pool): boolean {
+  if (!pool.pipelines.isOn || (lane !== "read" && lane !== "write")) return false;
+  const { cost } = operation.plan;
+  return isQuick(cost) || (lane === "read" && !isSlow(cost) && waitsAnyway(operation, pool));
+}
+
+/** With one connection a read waits for those before it in any case, unless it could leave the pool's queue. */
+function waitsAnyway({ batch, scope: { client } }: LaneOperation, { permits }: Pool): boolean {
+  return permits.most === 1 && !batch && client.endpoints.size === 1 &&
+    !client.settings.pool.isAcquireTimeoutGiven;
 }
 
 function laneOfWrite({ safety, signal, native, hedge }: LaneOperation): Lane {

@@ -26,6 +26,8 @@ import type { Queue } from "../../async/queue.ts";
 export interface PipelineMember extends Waiter {
   readonly lane: Lane;
   readonly cost: StatementCost;
+  /** Whether it may be part of a pipeline now. */
+  readonly mayShare: boolean;
   /** Its deadline. */
   readonly until: number;
   /** Its second copy was refused: only this pipeline can answer it. */
@@ -54,6 +56,7 @@ export interface PipeliningPool {
   readonly isClosed: boolean;
   readonly bulkhead: { quickAt: number };
   readonly pipelines: {
+    readonly awaitsArrivals: boolean;
     ended(pipeline: Pipeline): void;
     pauseCoalescing(statements: number): void;
   };
@@ -104,7 +107,7 @@ export class Pipeline implements PipelineReceiver {
   }
 
   get expectsMore(): boolean {
-    return this.#pool.permits.waiting > 0;
+    return this.#pool.permits.waiting > 0 || this.#pool.pipelines.awaitsArrivals;
   }
 
   get depth(): number {

@@ -26,10 +26,12 @@ import { hasRoom, hasStalled, MAX_DEADLINE_GAP_MS, STALL_CHECK_MS } from "./rule
 const MAX_PASSED_OVER = 32;
 /** A connect takes at least this many round trips: TCP, the startup message, a first query. */
 const CONNECT_ROUND_TRIPS = 3;
+/** From this round-trip time on, a turn of the event loop costs far less than a round trip (our choice). */
+const DISTANT_MS = 0.5;
 
 export class Pipelines {
-  /** Whether pipelining is allowed, and the endpoint's connections support it. */
-  isOn = false;
+  /** Whether pipelining is allowed, and the endpoint's connections support it; `undefined`: the first one will show. */
+  isOn: boolean | undefined;
   /**
    * Writes only on request: one that waits for a row lock holds up unrelated ones, which cannot be moved. Never where the
    * order is kept: after a migration an outdated statement runs again, later than those behind it.
@@ -62,12 +64,21 @@ export class Pipelines {
     this.#pool = pool;
     this.#maxDepth = maxPipeline;
     this.#maxQueue = maxQueue;
+    if (maxPipeline === 1 || !pool.keeps) this.isOn = false;
     this.takesWrites = pipelineWrites && !this.#keepsOrder();
   }
 
   /** The expected server time of all pipelines. A server with few cores may run all of it before it turns to a statement. */
   get backlogMs(): number {
     return this.#watched.reduce((sum, { costMs }) => sum + costMs, 0);
+  }
+
+  /**
+   * Whether a pipeline stays open for the rest of this turn of the event loop although no call waits. Otherwise the calls
+   * that start together with its first would wait a round trip for the only connection.
+   */
+  get awaitsArrivals(): boolean {
+    return this.#keepsOrder() && this.delays.roundTripMs >= DISTANT_MS;
   }
 
   connected({ connection }: Lease, connectMs: number): void {
@@ -190,8 +201,7 @@ export class Pipelines {
 }
 
 function fitsInto({ lane, until }: Pipeline, waiter: Waiter): waiter is PipelineMember {
-  if (waiter.lane !== lane) return false;
-  // Only members have a lane.
-  return lane === "read" ||
-    Math.abs((waiter as PipelineMember).until - until) <= MAX_DEADLINE_GAP_MS;
+  const member = waiter as PipelineMember; // only members have a lane
+  if (waiter.lane !== lane || !member.mayShare) return false;
+  return lane === "read" || Math.abs(member.until - until) <= MAX_DEADLINE_GAP_MS;
 }

@@ -145,14 +145,14 @@ export function restartPeak(permits: Permits): void {
 }
 
 /** How many more connects may be under way, whether they are needed or not. Negative above the limit. */
-function room(permits: Permits, { min, maxConnecting }: PermitLimits): number {
+function room(permits: Permits, min: number, maxConnecting: number): number {
   const most = Math.min(permits.most, Math.max(permits.allowed, min)) - sizeOf(permits);
   return Math.min(most, maxConnecting - permits.connecting);
 }
 
 /** Whether one more connect could begin, if a caller wanted it. */
-export function mayGrow(permits: Permits, limits: PermitLimits): boolean {
-  return room(permits, limits) > 0;
+export function mayGrow(permits: Permits, min: number, maxConnecting: number): boolean {
+  return room(permits, min, maxConnecting) > 0;
 }
 
 /**
@@ -167,15 +167,15 @@ export function mayGrow(permits: Permits, limits: PermitLimits): boolean {
  */
 export function connectsToBegin(
   permits: Permits,
-  limits: PermitLimits,
+  { min, maxConnecting }: Pick<PermitLimits, "min" | "maxConnecting">,
   isOverdue: (place: number) => boolean,
 ): number {
   const { waiting, connecting } = permits;
-  const begin = room(permits, limits);
+  const begin = room(permits, min, maxConnecting);
   const size = sizeOf(permits);
   const isCold = size === connecting;
   // The first callers in the queue get the connections that are being opened.
   let place = connecting;
   while (place - connecting < begin && place < waiting && (isCold || isOverdue(place))) place++;
-  return Math.max(place - connecting, Math.min(begin, limits.min - size));
+  return Math.max(place - connecting, Math.min(begin, min - size));
 }

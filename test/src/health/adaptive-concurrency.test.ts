@@ -44,7 +44,7 @@ describe("a pool's concurrency limit", () => {
   test("falls under overload without losing throughput, and reports each change with a reason", async () => {
     const s = await small();
     expect(limitOf(s)).toBe(20);
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     expect(limitOf(s)).toBeGreaterThanOrEqual(6);
     expect(limitOf(s)).toBeLessThanOrEqual(10);
     const changes = s.events.filter((event) => event.type === "pool");
@@ -69,14 +69,14 @@ describe("a pool's concurrency limit", () => {
       if (inUse > limit) beyond++;
       return usual(text, params);
     };
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     expect(begun).toBeGreaterThan(1_000);
     expect(beyond).toBe(0);
   });
 
   test("queues excess calls and starts them in order", async () => {
     const s = await small();
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     const limit = limitOf(s);
     const order: number[] = [];
     const calls = Array.from(
@@ -93,7 +93,7 @@ describe("a pool's concurrency limit", () => {
 
   test("does not run queued calls that timed out or were aborted", async () => {
     const s = await small();
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     s.a.latencyMs = 100;
     const holding = Array.from({ length: 20 }, () => s.db.query("select 1"));
     const startedAt = s.clock.now();
@@ -112,7 +112,7 @@ describe("a pool's concurrency limit", () => {
 
   test("returns to the pool size after the load ends", async () => {
     const s = await small();
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     expect(limitOf(s)).toBeLessThan(11);
     await press(s, 3, 60_000);
     expect(limitOf(s)).toBe(20);
@@ -133,13 +133,13 @@ describe("a pool's concurrency limit", () => {
 
   test("does not fall for slow answers unless latencyTolerance is set", async () => {
     const s = await small({});
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     expect(told(s, "pool")).toEqual([]);
   });
 
   test("does not change with latencyTolerance: 0", async () => {
     const s = await small({ pool: { latencyTolerance: 0 } });
-    await press(s, 60, 10_000);
+    await press(s, 60, 12_000);
     s.a.answer = () => sqlError("53300", "too many clients");
     await errorOf(s, s.db.query("select 1", [], { timeoutMs: 100 }));
     expect(told(s, "pool")).toEqual([]);
@@ -195,7 +195,7 @@ describe("callers with deadlines", () => {
 
 test("the limit is restored at the first call after five idle minutes", async () => {
   const s = await small();
-  await press(s, 60, 10_000);
+  await press(s, 60, 12_000);
   expect(limitOf(s)).toBeLessThan(11);
   await s.clock.advance(300_000);
   await s.clock.runUntil(s.db.query("select 1"));

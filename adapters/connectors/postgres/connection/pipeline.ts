@@ -32,6 +32,7 @@ import {
   connectionFailure,
   copyRefused,
   forwardedLoginFailure,
+  hadNoSession,
   isSessionEnd,
   notRun,
   serverFailure,
@@ -247,8 +248,9 @@ export class Pipeline {
     const { state } = this;
     const request = this.#request;
     // The requests after the current one have not run if they are still in the write buffer. Nor have they if
-    // PostgreSQL itself ended the session, because their results would have arrived before its FATAL error.
-    const haveNotRun = this.writes.size > 0 || isSessionEnd(failure);
+    // PostgreSQL itself ended the session, because their results would have arrived before its FATAL error; or
+    // if a pooler had no session for them.
+    const haveNotRun = this.writes.size > 0 || isSessionEnd(failure) || hadNoSession(failure);
     const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
     this.endedWhileIdle = this.hasServed && !isByClient && this.#phase === "connecting";
     this.state = "ended";

@@ -19,7 +19,7 @@ export function sourceOf(server: Server): Source {
   const address = knownAddress(`${target.webSocketUrl} ${target.host}:${target.port}`);
   const db = connectFor(
     server.config,
-    [overWebSocket(target, address)],
+    [{ ...overWebSocket(target, address), opensAtOnce: true }],
     server.config.holdfast ?? {},
   );
   return { db, options: optionsOf(server), close: () => closeClient(db) };

@@ -249,6 +249,7 @@ function poolOf(options: ParsedOptions): PoolOptions {
   return {
     max: options.max,
     maxPipeline: Math.min(Math.max(Number(options.max_pipeline), 1), 1_000),
+    pipelineWrites: true,
     idleTimeoutMs: secondsToMs(options.idle_timeout),
     maxLifetimeMs: secondsToMs(options.max_lifetime),
     allowExitOnIdle: true,

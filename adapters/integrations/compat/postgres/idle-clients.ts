@@ -10,6 +10,7 @@
 import type { Holdfast } from "../../../../mod.ts";
 import { connect, postgres } from "../../../connectors/postgres/mod.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import type { ClientConfig } from "./config.ts";
@@ -101,6 +102,7 @@ export class Clients {
     const connector = Object.assign(postgres(server), {
       knownAddress: this.address,
       maxConnectWaitMs: connectMs,
+      opensAtOnce: !mayBlockLogins(server.url),
     });
     const execution = { timeout: { connectionMs: connectMs } };
     try {

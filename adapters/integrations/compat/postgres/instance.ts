@@ -86,6 +86,9 @@ export class Instance implements Place {
 
   /** The place of the statements of one of its transactions or reserved connections. */
   placeOn(on: Transaction | ReservedConnection): Place {
+    const host = on["~transferHost"];
+    // On the application's client, a statement may have a session's timeout and a trace.
+    if (host.kind === "reserved" && !this.handle) host.owner.sendsTogether = true;
     const run: Place["run"] = (text, work) => {
       const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
       this.#note(plan);

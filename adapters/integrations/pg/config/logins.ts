@@ -16,13 +16,14 @@ import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 import { detailsOfFailure } from "../../../../src/outcomes/error-details.ts";
 import { constants } from "node:os";
 import pg from "pg";
-import { clearTimeout, setTimeout } from "node:timers";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { Logins } from "../../../connectors/postgres/connector/logins.ts";
 import { LOST, toFatalError } from "../to-pg-error.ts";
 import type { Resolved, Server } from "./config.ts";
+import { OpenedConnections } from "./opened-connections.ts";
+import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
 import { passwordOf } from "./resolve.ts";
 import { isIP, type Socket } from "node:net";
 import { addressesOf, isKnownToScaleToZero } from "../../../shared/postgres/config/addresses.ts";
@@ -57,8 +58,9 @@ export class NewClients {
   readonly admit = async (resets?: Promise<unknown>): Promise<void> => {
     const { probe, execution: { timeout: { connectionMs } } } = this.#client.settings;
     if (!this.#logins.some((login) => login.hasSucceeded)) {
+      const most = this.#mostFirstLogins();
       const attempts = this.#logins.map((login) =>
-        login.attempt(connectionMs).catch((failure: Failure) =>
+        login.attempt(connectionMs, most).catch((failure: Failure) =>
           Promise.reject(login.toError(failure))
         )
       );
@@ -73,6 +75,14 @@ export class NewClients {
     const limitMs = Math.min(probe.timeoutMs, connectionMs / 2);
     if (await wait(this.#client, undefined, limitMs, this.#last) === "done") await checked;
   };
+
+  /** With one server, each client will take a connection there. With several, that is not known before their roles. */
+  #mostFirstLogins(): number {
+    const [endpoint, other] = this.#client.endpoints.values();
+    if (!endpoint || other) return 1;
+    const { limits, permits } = endpoint.pool;
+    return limits.opensAtOnce && limits.isMaxConnectingDefault ? permits.most : 1;
+  }
 
   async #check(timeoutMs: number): Promise<void> {
     const endpoints = [...this.#client.endpoints.values()];
@@ -127,9 +137,6 @@ function isRefusal(failure: Failure): boolean {
     classifyFailure(failure, "postgres").kind === "misconfigured";
 }
 
-/** How long the connection of a login stays open for the holdfast client to take it (our choice). */
-const KEEP_MS = 1_000;
-
 /** The settings that a login of this role to this database gets. Every role may read them. */
 const DEFAULTS = `select setdatabase, setrole, setconfig from pg_catalog.pg_db_role_setting
   where (setrole = 0 or pg_catalog.pg_get_userbyid(setrole) = session_user)
@@ -145,10 +152,7 @@ export class ServerLogin {
   readonly #plain: Connector;
   readonly #current: () => Server;
   readonly #backoff = new Logins();
-  #attempt: Promise<string | undefined> | undefined;
-  #abort: AbortController | undefined;
-  #kept: Connection | undefined;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #opened = new OpenedConnections();
   #credentialsError: unknown;
   /** The default settings of the role and the database, as last read. */
   defaults: string | undefined;
@@ -165,13 +169,15 @@ export class ServerLogin {
     const onPasswordError = (error: unknown) => this.#credentialsError = error;
     const plain = this.#plain = connectorOf(current, this.#backoff, query, onPasswordError);
     const connect: Connector["connect"] = async (options) =>
-      this.#take() ?? await plain.connect(options);
-    this.connector = { ...plain, connect };
+      await this.#opened.take() ?? await plain.connect(options);
+    const opensAtOnce = !mayBlockLogins(current().resolved.host);
+    this.connector = { ...plain, connect, opensAtOnce };
   }
 
-  /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share one attempt. */
-  attempt(timeoutMs: number): Promise<string | undefined> {
-    return this.#attempt ??= this.#logIn(timeoutMs).finally(() => this.#attempt = undefined);
+  /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share up to `most` logins. */
+  async attempt(timeoutMs: number, most = 1): Promise<string | undefined> {
+    await this.#opened.open((signal) => this.#logIn(timeoutMs, signal), most);
+    return this.defaults;
   }
 
   toError(failure: Failure): Error {
@@ -184,36 +190,26 @@ export class ServerLogin {
     this.#note(defaults);
     if (!this.#isMixed) return false;
     this.#isMixed = false;
-    void this.#take()?.close();
+    void this.#opened.closeKept();
     return true;
   }
 
-  async close(): Promise<void> {
-    this.#abort?.abort();
-    await this.#take()?.close();
+  close(): Promise<void> {
+    return this.#opened.close();
   }
 
-  async #logIn(timeoutMs: number): Promise<string | undefined> {
-    const { signal } = this.#abort ??= new AbortController();
-    void this.#take()?.close();
+  async #logIn(timeoutMs: number, signal: AbortSignal): Promise<Connection> {
     // The backoff after a wrong password applies only to holdfast's own logins, not to a `connect()` of the application.
     if (this.hasSucceeded) this.#backoff.forgetRefusal();
-    this.#kept = await this.#plain.connect({ timeoutMs, signal, asksRole: !this.hasSucceeded });
+    const asksRole = !this.hasSucceeded;
+    const connection = await this.#plain.connect({ timeoutMs, signal, asksRole });
     this.hasSucceeded = true;
-    this.#timer = setTimeout(() => void this.#take()?.close(), signal.aborted ? 0 : KEEP_MS);
-    return this.defaults;
+    return connection;
   }
 
   #note(defaults: string): void {
     this.#isMixed ||= (this.defaults ?? defaults) !== defaults;
     this.defaults = defaults;
-  }
-
-  #take(): Connection | undefined {
-    const kept = this.#kept;
-    this.#kept = undefined;
-    clearTimeout(this.#timer);
-    return kept?.usable ? kept : undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * The warning for settings that Supavisor drops. Of a login's settings it passes only `search_path` to the server
+ * What is special about a login to Supavisor. Of its settings, that passes only `search_path` to the server
  * (`client_handler/protocol_helpers.ex`), and refuses none.
  *
  * @module
@@ -9,6 +9,14 @@ import { warnOnce } from "../protocol/warn-once.ts";
 
 /** The `application_name` with which Supavisor logs in, and which it reports to every client (`db_handler.ex`). */
 export const SUPAVISOR = "Supavisor";
+
+/**
+ * Whether a host or a URL names Supabase's pooler. It blocks an address for two minutes after ten wrong passwords
+ * (`circuit_breaker.ex`), which one pool would send if it opened all connections at once.
+ */
+export function mayBlockLogins(address: string): boolean {
+  return /\.pooler\.supabase\.com\b/i.test(address);
+}
 
 /** A setting in the parameter `options`. Whitespace separates arguments, and a backslash escapes the next character. */
 const SETTING = /(?:^|(?<!\\)\s)(?:-c\s*|--)([\w.-]+)=((?:[^\s\\]|\\[^])*)/g;

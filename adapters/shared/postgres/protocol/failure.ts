@@ -14,6 +14,7 @@ import {
   type ServerReport,
 } from "../../../../src/model/failure.ts";
 import type { Outcome } from "../../../../src/model/outcome.ts";
+import { poolerRefusal } from "../../../../src/outcomes/pooler.ts";
 import type { Notice } from "../../../../src/ports/connector.ts";
 import { requestLimit } from "../../runtimes/request-limit.ts";
 import { isFatal, type ServerFields } from "./error-fields.ts";
@@ -192,6 +193,12 @@ export function readAgain(): Failure {
  */
 export function isSessionEnd({ origin, report }: Failure): boolean {
   return origin === "server" && report?.routine !== undefined;
+}
+
+/** Whether a pooler has ended the connection while it waited for a server session: nothing of its input was passed on. */
+export function hadNoSession(failure: Failure): boolean {
+  const refusal = failure.origin === "server" ? poolerRefusal(failure) : undefined;
+  return refusal === "busy" || refusal === "noServer" || refusal === "unavailable";
 }
 
 /**

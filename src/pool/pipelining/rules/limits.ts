@@ -11,9 +11,9 @@ import type { Permits } from "../../rules/permits.ts";
 
 /** How a statement may use a connection. */
 export type Lane =
-  /** Quick, and it may run twice at the same time. */
+  /** If it is quick it may share one, and run twice at the same time. */
   | "read"
-  /** Quick, and it has to stay where it was sent. */
+  /** If it is quick it may share one, and has to stay where it was sent. */
   | "write"
   /** Known to be slow: it gets a connection of its own, within the limit of `bulkhead.ts`. */
   | "slow"
@@ -22,6 +22,11 @@ export type Lane =
 
 /** The most server time in one pipeline: no statement is expected to wait longer for those before it (our choice). */
 export const MAX_PIPELINE_MS: number = 10;
+/**
+ * The same in a pool of one connection, where a read would wait as long in the queue. The limit remains for a slow read
+ * whose caller has left: it is cancelled only after twice this time (our choice).
+ */
+const MAX_ONLY_PIPELINE_MS = 50;
 /**
  * Reads are pipelined up to this server time although other connections are free: a write to a socket and the wake-up of
  * another server process cost more than running a few lookups in turn.
@@ -55,6 +60,7 @@ const STALL_MS = 10;
 
 /** Whether a pipeline of `depth` statements takes one more, which brings its server time to `costMs`. */
 export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Permits): boolean {
+  if (permits.most === 1) return costMs <= MAX_ONLY_PIPELINE_MS;
   if (costMs > MAX_PIPELINE_MS) return false;
   const { inUse, pipelined, waiting, allowed } = permits;
   const all = inUse + pipelined + waiting;

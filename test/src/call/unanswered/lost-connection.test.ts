@@ -64,7 +64,10 @@ describe("silently dropped connections to a healthy endpoint", () => {
   test("are closed within about two seconds, and their reads are retried", async () => {
     const s = soloStage(OPTIONS);
     const server = withProcesses(s.a);
+    // Twice, or half of all calls would have failed, which opens the circuit.
     await warm(s, 8);
+    await warm(s, 8);
+    expect(server.open).toHaveLength(8);
     server.forget();
     const startedAt = s.clock.now();
     const answers = await s.clock.runUntil(

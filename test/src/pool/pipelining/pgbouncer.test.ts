@@ -9,6 +9,7 @@ import { Framer } from "../../../../adapters/shared/postgres/protocol/framer.ts"
 import {
   type Pooler,
   startPooler,
+  until,
   whyNoCluster,
   whyNoPooler,
 } from "../../../support/cluster/mod.ts";
@@ -109,6 +110,36 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("behind PgBounc
     );
     expect(commits.rowCount).toBe(4);
   });
+
+  test.each([1, 5_000])(
+    "writes of %i characters run again if the pooler had no session for their pipeline",
+    async (length) => {
+      const settings = { query_wait_timeout: 1 };
+      await using pooler = await startPooler(server.cluster, {
+        mode: "transaction",
+        size: 1,
+        settings,
+      });
+      await using client = await server.client({ max: 2 }, { url: pooler.url() });
+      await using other = await server.client({ max: 1 }, { url: pooler.url() });
+      await client.warm(COUNTED_WRITE, [0, "pass"]);
+      const blocking = other.db.query(READ, [0, "hang"]);
+      await server.hanging(1);
+      const ids = [1, 2, 3, 4, 5, 6];
+      const all = Promise.all(
+        ids.map((id) => client.db.query(COUNTED_WRITE, [id, "x".repeat(length)])),
+      );
+      await until(() => client.pool.closed.broken, { what: "the pooler's refusal" });
+      await server.unlock();
+      await blocking;
+      await client.settle(all);
+      expect(client.pool.pipelined).toBeGreaterThan(0);
+      const { rows } = await server.admin.query(
+        "select id from written where id > 0 order by id",
+      );
+      expect(rows).toEqual(ids.map((id) => ({ id })));
+    },
+  );
 
   test("at most one Sync is in flight, even when a result has an unknown type", async () => {
     await server.admin.query("create table moods as select 1 as a");

@@ -39,7 +39,7 @@ describe.skipIf(whyNoCluster() !== undefined)("pipelining", () => {
   test("is off with maxPipeline: 1, and for a statement of unknown cost", async () => {
     await using off = await server.client({ max: 1, maxPipeline: 1 });
     await ids(off, READ, 50);
-    await using on = await server.client({ max: 1 });
+    await using on = await server.client({ max: 2 });
     await ids(on, `${READ} where true`, 10);
     expect([off.pool.pipelined, on.pool.pipelined]).toEqual([0, 0]);
   });

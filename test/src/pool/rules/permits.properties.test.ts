@@ -108,7 +108,8 @@ test("permits never exceed their limits, and no caller waits while capacity is f
         expect(permits.inUse).toBeLessThanOrEqual(Math.max(usedBefore, permits.allowed));
         expect(permits.peakInUse).toBeGreaterThanOrEqual(permits.inUse);
         // Whoever waits, waits for a limit, for a connect, or for one being asked; never for nothing.
-        const waitsForNothing = permits.waiting > permits.connecting && mayGrow(permits, bounds);
+        const waitsForNothing = permits.waiting > permits.connecting &&
+          mayGrow(permits, bounds.min, bounds.maxConnecting);
         expect(waitsForNothing).toBe(false);
       }
       served += pool.served;
@@ -146,7 +147,7 @@ test("connectsToBegin() stays within the limits, and opens no more for some wait
           expect(sizeOf(permits) + all).toBeLessThanOrEqual(bounds.max);
           expect(permits.connecting + all).toBeLessThanOrEqual(bounds.maxConnecting);
         }
-        expect(all > 0 ? mayGrow(permits, bounds) : true).toBe(true);
+        expect(all > 0 ? mayGrow(permits, bounds.min, bounds.maxConnecting) : true).toBe(true);
       },
     ),
   );

@@ -126,10 +126,10 @@ describe("connectsToBegin()", () => {
   });
 
   test("mayGrow() returns whether another connect can start", () => {
-    expect(mayGrow(permits(), LIMITS)).toBe(true);
-    expect(mayGrow(permits({ connecting: 2 }), LIMITS)).toBe(false);
-    expect(mayGrow(permits({ inUse: 1, idle: 2, checking: 1 }), LIMITS)).toBe(false);
-    expect(mayGrow(permits({ inUse: 2, allowed: 2 }), LIMITS)).toBe(false);
+    expect(mayGrow(permits(), 0, 2)).toBe(true);
+    expect(mayGrow(permits({ connecting: 2 }), 0, 2)).toBe(false);
+    expect(mayGrow(permits({ inUse: 1, idle: 2, checking: 1 }), 0, 2)).toBe(false);
+    expect(mayGrow(permits({ inUse: 2, allowed: 2 }), 0, 2)).toBe(false);
   });
 });
 

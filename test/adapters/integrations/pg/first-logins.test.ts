@@ -1,0 +1,89 @@
+/** The first clients of a pool log in at once, as with `pg`. */
+
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { Pool, type PoolConfig } from "../../../../adapters/integrations/pg/mod.ts";
+import { OpenedConnections } from "../../../../adapters/integrations/pg/config/opened-connections.ts";
+import { failure } from "../../../support/stage/mod.ts";
+import { mayBlockLogins } from "../../../../adapters/shared/postgres/connecting/supavisor.ts";
+import { startProxy, type TcpProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { TestServer } from "../compat/postgres-server.ts";
+
+describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
+  const server = new TestServer(0);
+
+  async function start(config: PoolConfig = {}): Promise<{ pool: Pool; proxy: TcpProxy }> {
+    const proxy = await startProxy(server.cluster.primary.port);
+    onTestFinished(() => proxy.close());
+    const pool = new Pool({ connectionString: proxy.via(server.url), ...config });
+    onTestFinished(() => pool.ended ? undefined : pool.end());
+    return { pool, proxy };
+  }
+
+  function burst(pool: Pool, length: number): Promise<PromiseSettledResult<unknown>[]> {
+    return Promise.allSettled(
+      Array.from({ length }, (_, n) => pool.query("select $1::int, nextval('numbers')", [n])),
+    );
+  }
+
+  const failed = (all: PromiseSettledResult<unknown>[]) =>
+    all.flatMap((one) => one.status === "rejected" ? [one.reason.code] : []);
+
+  test("begin before any has been answered, and are no more than max", async () => {
+    const { pool, proxy } = await start({ max: 6 });
+    await proxy.behave({ kind: "blackHole" });
+    const all = burst(pool, 20);
+    await until(() => proxy.accepted >= 6, { what: "six logins" });
+    await proxy.behave({ kind: "pass" });
+    expect(failed(await all)).toEqual([]);
+    expect(pool.holdfast.stats().endpoints[0]?.pool.created).toBeLessThanOrEqual(6);
+    await pool.end();
+    await until(() => proxy.open === 0, { what: "the end of all connections" });
+  });
+
+  test("fail no query if the server has room for only some", async () => {
+    const { primary, user } = server.cluster;
+    await primary.query(`alter role ${user} connection limit 2`);
+    onTestFinished(async () => void await primary.query(`alter role ${user} connection limit -1`));
+    for (let run = 0; run < 10; run++) {
+      const { pool } = await start();
+      expect(failed(await burst(pool, 10))).toEqual([]);
+      await pool.end();
+      await until(
+        async () =>
+          (await primary.query(`select from pg_stat_activity where usename = '${user}'`)).length ===
+            0,
+        { what: "the end of its sessions" },
+      );
+    }
+  });
+
+  test("are followed by a single one if they have all refused each other", async () => {
+    const report = { severity: "FATAL", routine: "InitializeSessionUserId" };
+    const full = failure({ origin: "server", phase: "connecting", code: "53300", report });
+    const opened = new OpenedConnections(),
+      logIn = vi.fn<() => Promise<never>>(() => Promise.reject(full));
+    const all = await Promise.allSettled([1, 2, 3].map(() => opened.open(logIn, 10)));
+    expect([failed(all), logIn.mock.calls.length]).toEqual([["53300", "53300", "53300"], 4]);
+  });
+
+  test("are one for all clients after a failure", async () => {
+    const { pool, proxy } = await start();
+    await proxy.behave({ kind: "acceptThenClose" });
+    expect(failed(await burst(pool, 10))).toHaveLength(10);
+    const before = proxy.accepted;
+    expect(failed(await burst(pool, 10))).toHaveLength(10);
+    expect(proxy.accepted - before).toBe(1);
+  });
+
+  test("are one if the application has limited the connects", async () => {
+    const { pool, proxy } = await start({ holdfast: { pool: { maxConnecting: 1 } } });
+    await proxy.behave({ kind: "acceptThenClose" });
+    await burst(pool, 10);
+    expect(proxy.accepted).toBe(1);
+  });
+});
+
+test("Supabase's pooler is known to block an address after wrong passwords", () => {
+  const hosts = ["aws-0-eu-west-1.pooler.supabase.com", "db.abc.supabase.co", "127.0.0.1"];
+  expect(hosts.map(mayBlockLogins)).toEqual([true, false, false]);
+});
