@@ -17,6 +17,8 @@ export type BenchmarkName =
   | "cpu"
   | "startup"
   | "workloads"
+  | "round-trips"
+  | "drop-in"
   | "restart"
   | "failover"
   | "streams";
@@ -54,6 +56,8 @@ export const PARTS: readonly BenchmarkName[] = [
   "cpu",
   "startup",
   "workloads",
+  "round-trips",
+  "drop-in",
   "restart",
   "failover",
   "streams",
@@ -82,6 +86,10 @@ Compares holdfast with its alternatives:
   workloads   fifteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle
+  round-trips round trips of reads, inserts and a transaction that start together, with TLS and SCRAM, for a new client
+              and a warm one: holdfast's three entries beside pg and postgres.js. Needs Linux
+  drop-in     holdfast/compat/postgres beside postgres.js 3 with only the import changed: rate and CPU time, on
+              loopback and at 5 ms
   restart     failed requests while a single server is off for 12 s, with a new isolate (workerd) for each request:
               with a Durable Object, KV and no store, beside pg and postgres.js
   failover    time from the primary's SIGKILL or SIGSTOP to the next acknowledged write, and the pause of

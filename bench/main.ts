@@ -11,12 +11,14 @@ import { whyNoCluster } from "../test/support/cluster/mod.ts";
 import { type BenchmarkName, type BenchOptions, HELP, parse } from "./args.ts";
 import { type CoreEffort, measureCore } from "./core/measure.ts";
 import { type CpuEffort, measureCpu } from "./cpu/measure.ts";
+import { type DropInEffort, measureDropIn } from "./drop-in/measure.ts";
 import { type EdgeEffort, measureEdge } from "./edge/measure.ts";
 import { edgeReport } from "./edge/report.ts";
 import { type FailoverEffort, measureFailover } from "./failover/measure.ts";
 import { failoverReport } from "./failover/report.ts";
 import { type BenchReports, benchResult, isComplete, reportLines } from "./report.ts";
 import { measureRestart, type RestartEffort } from "./restart/measure.ts";
+import { measureRoundTrips, type RoundTripsEffort } from "./round-trips/measure.ts";
 import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { slowReport } from "./slow/report.ts";
 import { measureStartup, type StartupEffort } from "./startup/measure.ts";
@@ -35,6 +37,8 @@ interface Efforts {
   readonly cpu: CpuEffort;
   readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
+  readonly roundTrips: RoundTripsEffort;
+  readonly dropIn: DropInEffort;
   readonly restart: RestartEffort;
   readonly failover: FailoverEffort;
   readonly streams: StreamsEffort;
@@ -49,6 +53,8 @@ const FULL: Efforts = {
   cpu: { rounds: 3, warmRequests: 21, downMs: 14_000 },
   startup: { rounds: 36 },
   workloads: { rounds: 15, warmUpRatio: 1, turnMs: 200, memoryMs: 400 },
+  roundTrips: { poolSizes: [10, 1] },
+  dropIn: { rounds: 15, warmUpRatio: 1, turnMs: 200 },
   restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
   streams: { rounds: 11, rows: 1_000_000 },
@@ -61,6 +67,8 @@ const QUICK: Efforts = {
   cpu: { rounds: 1, warmRequests: 1, downMs: 500 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpRatio: 0, turnMs: 30, memoryMs: 30 },
+  roundTrips: { poolSizes: [10] },
+  dropIn: { rounds: 1, warmUpRatio: 0, turnMs: 30 },
   restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
   failover: { rounds: 2, slowRounds: 1, warmUpMs: 700, watchMs: 8_000 },
   streams: { rounds: 1, rows: 20_000 },
@@ -117,6 +125,8 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
     cpu: await when("cpu", () => measureCpu(efforts.cpu)),
     startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
+    roundTrips: await when("round-trips", () => measureRoundTrips(efforts.roundTrips)),
+    dropIn: await when("drop-in", () => measureDropIn(efforts.dropIn)),
     restart: await when("restart", () => measureRestart(efforts.restart)),
     failover: await when(
       "failover",

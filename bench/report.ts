@@ -7,11 +7,15 @@
 import { CORE_AIM_MICROS, type CoreEffort, type CoreResult } from "./core/measure.ts";
 import type { CpuReport } from "./cpu/measure.ts";
 import { cpuFigures, cpuLines } from "./cpu/report.ts";
+import type { DropInResult } from "./drop-in/measure.ts";
+import { dropInFigures, dropInLines } from "./drop-in/report.ts";
 import { edgeFigures, edgeLines, type EdgeReport } from "./edge/report.ts";
 import { failoverFigures, failoverLines, type FailoverReport } from "./failover/report.ts";
 import { isMeasured } from "./figure.ts";
 import type { RestartReport } from "./restart/measure.ts";
 import { restartFigures, restartLines } from "./restart/report.ts";
+import type { CaseResult } from "./round-trips/measure.ts";
+import { roundTripsFigures, roundTripsLines } from "./round-trips/report.ts";
 import { slowFigures, slowLines, type SlowReport } from "./slow/report.ts";
 import type { StartupReport } from "./startup/measure.ts";
 import { startupLines } from "./startup/report.ts";
@@ -41,6 +45,8 @@ export interface BenchReports {
   readonly cpu?: CpuReport | undefined;
   readonly startup?: StartupReport | undefined;
   readonly workloads?: WorkloadsReport | undefined;
+  readonly roundTrips?: readonly CaseResult[] | undefined;
+  readonly dropIn?: readonly DropInResult[] | undefined;
   readonly restart?: RestartReport | undefined;
   readonly failover?: FailoverReport | undefined;
   readonly streams?: StreamsReport | undefined;
@@ -65,6 +71,7 @@ export function benchResult(place: BenchMachine, parts: BenchReports): BenchResu
 /** Whether every required figure was measured. */
 export function isComplete(result: BenchResult): boolean {
   const { core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } = result;
+  const { roundTrips, dropIn } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -75,6 +82,8 @@ export function isComplete(result: BenchResult): boolean {
     ...(cpu === undefined ? [] : cpuFigures(cpu)),
     ...(startup === undefined ? [] : startup.starts.map(({ firstRowMs }) => firstRowMs)),
     ...(workloads === undefined ? [] : workloadsFigures(workloads)),
+    ...(roundTrips === undefined ? [] : roundTripsFigures(roundTrips)),
+    ...(dropIn === undefined ? [] : dropInFigures(dropIn)),
     ...(restart === undefined ? [] : restartFigures(restart)),
     ...(failover === undefined ? [] : failoverFigures(failover)),
     ...(streams === undefined ? [] : streamsFigures(streams)),
@@ -86,6 +95,7 @@ export function isComplete(result: BenchResult): boolean {
 export function reportLines(result: BenchResult): readonly string[] {
   const { place, core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } =
     result;
+  const { roundTrips, dropIn } = result;
   const load = `${place.loadBefore.toFixed(2)} → ${place.loadAfter.toFixed(2)}`;
   return [
     `Node ${place.node}, ${place.cores} × ${place.processor}, load ${load}`,
@@ -96,6 +106,8 @@ export function reportLines(result: BenchResult): readonly string[] {
     ...(cpu === undefined ? [] : cpuLines(cpu)),
     ...(startup === undefined ? [] : startupLines(startup)),
     ...(workloads === undefined ? [] : workloadsLines(workloads)),
+    ...(roundTrips === undefined ? [] : roundTripsLines(roundTrips)),
+    ...(dropIn === undefined ? [] : dropInLines(dropIn)),
     ...(restart === undefined ? [] : restartLines(restart)),
     ...(failover === undefined ? [] : failoverLines(failover)),
     ...(streams === undefined ? [] : streamsLines(streams)),

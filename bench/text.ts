@@ -53,3 +53,20 @@ export function table([head = [], ...body]: readonly (readonly string[])[]): str
     `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(" | ")} |`
   );
 }
+
+/** Formats a number with three significant digits. */
+export function numberText(value: number): string {
+  return value.toLocaleString("en-US", { maximumSignificantDigits: 3 }).replaceAll(",", " ");
+}
+
+/** Formats a ratio with its range, for a table. */
+export function ratioText(ratio: Figure): string {
+  return isMeasured(ratio)
+    ? `${ratio.median.toFixed(2)} [${rangeText(ratio.min, ratio.max)}]`
+    : "failed";
+}
+
+/** Formats the range of a ratio. */
+export function rangeText(min: number, max: number): string {
+  return `${min.toFixed(2)} … ${max.toFixed(2)}`;
+}

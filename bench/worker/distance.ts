@@ -10,8 +10,8 @@ import { type AddressInfo, connect } from "node:net";
 import { createServer } from "node:tls";
 import { startDouble } from "../../test/adapters/connectors/neon/double.ts";
 import { startEncrypted } from "../../test/package/guide/encrypted.ts";
-import { startProxy, type TcpProxy } from "../../test/support/cluster/mod.ts";
 import { CERTIFICATE, KEY } from "../../test/system/workerd/certificate.ts";
+import { atDistance } from "../at-distance.ts";
 import { type Figure, figureOf } from "../figure.ts";
 import { interleaveEach } from "../rounds.ts";
 import { bundleProgram } from "./bundle-program.ts";
@@ -69,19 +69,6 @@ export async function measureDistantStarts(rounds: number): Promise<readonly Dis
     }
   }
   return results;
-}
-
-/** Two proxies: one adds the time of TCP's handshake, and the other delays each response. */
-async function atDistance(
-  port: number,
-  ms: number,
-  proxies: AsyncDisposableStack,
-): Promise<TcpProxy> {
-  const responses = proxies.use(await startProxy(port));
-  await responses.behave({ kind: "delay", ms });
-  const handshake = proxies.use(await startProxy(responses.port));
-  await handshake.behave({ kind: "lateConnect", ms });
-  return handshake;
 }
 
 async function terminateTls(port: number): Promise<Disposable & { readonly port: number }> {

@@ -5,7 +5,7 @@
  */
 
 import { type Figure, isMeasured, mean } from "../figure.ts";
-import { table } from "../text.ts";
+import { numberText, rangeText, ratioText, table } from "../text.ts";
 import { HOLDFAST, PIPELINED_WRITES } from "./drivers.ts";
 import type { SectionResult, WorkloadsReport } from "./measure.ts";
 import type { Metric } from "./sections.ts";
@@ -127,18 +127,4 @@ function failuresOf({ workload, contestants }: WorkloadResult): readonly string[
 
 function joined(parts: readonly string[]): string {
   return parts.map((part, at) => at === 0 ? part : `(${part})`).join(" ");
-}
-
-function numberText(value: number): string {
-  return value.toLocaleString("en-US", { maximumSignificantDigits: 3 }).replaceAll(",", " ");
-}
-
-function ratioText(ratio: Figure): string {
-  return isMeasured(ratio)
-    ? `${ratio.median.toFixed(2)} [${rangeText(ratio.min, ratio.max)}]`
-    : "failed";
-}
-
-function rangeText(min: number, max: number): string {
-  return `${min.toFixed(2)} … ${max.toFixed(2)}`;
 }

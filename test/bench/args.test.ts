@@ -18,6 +18,8 @@ describe("parse()", () => {
         "cpu",
         "startup",
         "workloads",
+        "round-trips",
+        "drop-in",
         "restart",
         "failover",
         "streams",
