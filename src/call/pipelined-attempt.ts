@@ -37,6 +37,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
   #pipeline: Pipeline | undefined;
   #copy: SecondCopy | undefined;
+  /** Whether it could share a connection when it arrived. */
+  #couldShare = false;
 
   get until(): number {
     return this.operation.deadlineAt;
@@ -46,12 +48,17 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     return this.operation.plan.cost;
   }
 
-  get mayShare(): boolean {
+  get isCandidate(): boolean {
+    return this.#couldShare || this.#mayShare();
+  }
+
+  #mayShare(): boolean {
     return mayShare(this.operation, this.lane, this.pool);
   }
 
   protected override acquire(): void {
-    if (!this.mayShare) return super.acquire();
+    this.#couldShare = this.#mayShare();
+    if (!this.#couldShare) return super.acquire();
     if (this.pool.pipelines.addArrival(this, this.operation.now)) {
       this.timer.set(this.operation.now);
     } else super.acquire();
@@ -59,7 +66,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   /** Begins a pipeline, if the connection takes the statement that way. */
   protected override send(lease: Lease): Promise<Answer<R>> | undefined {
-    if (!this.mayShare) return super.send(lease);
+    if (!this.#mayShare()) return super.send(lease);
     const pipeline = new Pipeline(this.pool, lease, this, this.timer.runAt);
     if (!sendPipelined(this.endpoint, pipeline, this.operation)) return super.send(lease);
     this.#pipeline = pipeline;
@@ -69,7 +76,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
 
   join(pipeline: Pipeline): boolean {
     const { hasWaited } = this.timer;
-    if (hasWaited && !this.#mayUse(pipeline.lease)) return false;
+    if (hasWaited && !(this.#mayShare() && this.#mayUse(pipeline.lease))) return false;
     if (!sendPipelined(this.endpoint, pipeline, this.operation)) return false;
     if (hasWaited) this.timer.runAt = pipeline.beganAt;
     this.hold(pipeline.lease);

@@ -26,8 +26,8 @@ import type { Queue } from "../../async/queue.ts";
 export interface PipelineMember extends Waiter {
   readonly lane: Lane;
   readonly cost: StatementCost;
-  /** Whether it may be part of a pipeline now. */
-  readonly mayShare: boolean;
+  /** Whether its text was quick enough when it arrived, or is so now. `join` decides. */
+  readonly isCandidate: boolean;
   /** Its deadline. */
   readonly until: number;
   /** Its second copy was refused: only this pipeline can answer it. */

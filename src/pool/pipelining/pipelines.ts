@@ -202,6 +202,6 @@ export class Pipelines {
 
 function fitsInto({ lane, until }: Pipeline, waiter: Waiter): waiter is PipelineMember {
   const member = waiter as PipelineMember; // only members have a lane
-  if (waiter.lane !== lane || !member.mayShare) return false;
+  if (waiter.lane !== lane || !member.isCandidate) return false;
   return lane === "read" || Math.abs(member.until - until) <= MAX_DEADLINE_GAP_MS;
 }
