@@ -133,6 +133,15 @@ export class RequestScope implements IoScope {
     this.closeIdle();
   }
 
+  /**
+   * As `settle`, but a later call of its request gets a new scope. Other requests then need not ask this one whether it
+   * is theirs (`known-requests.ts`). Not for the scope of a bound session, which would go on using it.
+   */
+  retire(timeoutMs: number): Promise<void> {
+    this.isClosing = true;
+    return this.settle(timeoutMs);
+  }
+
   /** Lets the calls under way finish within the close timeout, then cancels them. */
   async close(): Promise<void> {
     this.isClosing = true;

@@ -25,7 +25,7 @@ export const CONNECT_GRACE_MS = 500;
 /** The limit of a connect, and where to record what its failure shows of the endpoint. */
 export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
-  readonly asksRole?: boolean | "full" | undefined;
+  readonly asksRole?: ConnectOptions["asksRole"] | undefined;
   readonly isForCall?: boolean;
   readonly slots?: ConnectSlots | undefined;
   readonly onProgress?: () => void;

@@ -16,7 +16,7 @@ import { redact } from "../../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import type { OutcomeKind } from "../../model/outcome.ts";
-import type { LoginReport } from "../../ports/connector.ts";
+import type { ConnectOptions, LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { POLL_MS } from "../../time/poll-pause.ts";
@@ -247,11 +247,22 @@ async function askInUse(
   return isOpen ? NO_NEWS : undefined;
 }
 
-async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
-  const { scope, endpoint, how } = run;
-  const askedAt = bound.clock.now();
+/** What the login of a probe's new connection is to ask. */
+function questionAtLogin(run: ProbeRun): NonNullable<ConnectOptions["asksRole"]> {
+  const { scope: { client }, endpoint: { member }, how } = run;
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
-  const asksRole = isUrgent(run) && how === "full" ? "full" : isUrgent(run);
+  if (!isUrgent(run)) return false;
+  if (how === "full") return "full";
+  // The first report of a lone endpoint is compared with no other, unless a store has one.
+  const isCompared = member.said !== undefined || client.endpoints.size > 1 ||
+    client.hooks.sharedMonitoring !== undefined;
+  return isCompared ? true : "recent";
+}
+
+async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
+  const { scope, endpoint } = run;
+  const askedAt = bound.clock.now();
+  const asksRole = questionAtLogin(run);
   const onProgress = followLogin(scope.client, endpoint);
   const terms = { ...bound, asksRole, isForCall: isForCall(run), onProgress } as const;
   const opened = await borrowNew(scope, endpoint, terms);

@@ -12,6 +12,7 @@ import type { Target } from "../../../shared/postgres/config/options.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { evictOldest } from "../../../shared/postgres/protocol/evict-oldest.ts";
+import { RecentReport } from "./recent-report.ts";
 
 /** The maximum number of cached servers. The oldest entry is evicted, but existing connectors keep using it. */
 const MAX_SERVERS = 16;
@@ -21,13 +22,18 @@ export interface KnownServer {
   readonly logins: LoginHistory;
   /** The cached parameter types of statements, by SQL text. */
   readonly statements: TextCache<Description>;
+  readonly recentReport: RecentReport;
 }
 
 const servers = new Map<string, KnownServer>();
 
 /** The entry for the target's address, database, user and startup parameters. */
 export function knownServer(target: Target): KnownServer {
-  const fresh: KnownServer = { logins: new LoginHistory(), statements: new TextCache() };
+  const fresh: KnownServer = {
+    logins: new LoginHistory(),
+    statements: new TextCache(),
+    recentReport: new RecentReport(),
+  };
   // The entry is shared only if the user is known in advance: for another user, the same SQL may name other tables.
   const { hyperdrive, credentials, user } = target;
   if (hyperdrive !== undefined || credentials !== undefined || typeof user !== "string") {

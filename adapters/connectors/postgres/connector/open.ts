@@ -57,6 +57,7 @@ export function opener(
           refusals,
           descriptions: descriptions ?? new Descriptions(),
           ownTypes,
+          recentReport: known.recentReport,
         });
         socket.on("data", deadline.onProgress);
         deadline.onExpiry((failure) => opened.end(failure));

@@ -49,6 +49,7 @@ import { ignoreErrors } from "../../../shared/web/ignore-errors.ts";
 import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
 import { RowDecoders } from "../../../shared/postgres/types/row-decoder.ts";
+import type { RecentReport } from "./recent-report.ts";
 
 /** The dependencies that a connection gets from its connector. */
 export interface ConnectionParts {
@@ -60,6 +61,7 @@ export interface ConnectionParts {
   readonly refusals: Refusals;
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
+  readonly recentReport: RecentReport;
 }
 
 /** A script is a simple query that runs once, on the server, whatever its caller says of it. */
@@ -188,11 +190,15 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */
-  async login(pipelining?: LoginPipelining, asksRole?: boolean | "full"): Promise<void> {
+  async login(
+    pipelining?: LoginPipelining,
+    asksRole?: port.ConnectOptions["asksRole"],
+  ): Promise<void> {
     const pipeline = this.#pipeline;
     if (pipeline.state === "ended") throw alreadyEndedFailure(pipeline.endedBy);
-    const { descriptions, refusals, lags } = this.#parts;
-    const role = asksRole
+    const { descriptions, refusals, lags, recentReport } = this.#parts;
+    const recent = asksRole === "recent" ? recentReport.find(performance.now()) : undefined;
+    const role = asksRole && !recent
       ? firstRoleQuery(refusals, asksRole === "full" ? lags : undefined)
       : undefined;
     const extraQuery: LoginQuery | undefined = role && {
@@ -209,6 +215,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (process) {
       this.backend = new PgBackend(this.runOptionalQuery, process, () => pipeline.received);
     }
+    if (asksRole !== "recent") return;
+    const isWritablePrimary = this.toldRole === "primary" && !this.onlyReads;
+    const facts = { server: process?.server, isWritablePrimary };
+    if (recent) this.loginReport = recentReport.confirm(recent, facts, performance.now());
+    else recentReport.note(this.loginReport, facts, performance.now());
   }
 
   run<R = Row>(

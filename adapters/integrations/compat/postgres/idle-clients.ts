@@ -8,6 +8,7 @@
  */
 
 import type { Holdfast } from "../../../../mod.ts";
+import { RequestScope } from "../../../../src/client/request-scope.ts";
 import { connect, postgres } from "../../../connectors/postgres/mod.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
@@ -34,6 +35,14 @@ const taken = new WeakSet<object>();
 /** What owns a client's connections now: the client, or in Workers one request of it. */
 export function poolsOf(db: Holdfast): object {
   return isWorkerd ? db["~current"]()["~parts"].scope : db;
+}
+
+/** Closes the connections of `poolsOf(db)`, when its calls have ended or after the timeout. */
+export function closePools(db: Holdfast, timeoutMs: number): Promise<void> {
+  const pools = poolsOf(db);
+  return pools instanceof RequestScope
+    ? pools.retire(timeoutMs)
+    : db.end({ timeout: timeoutMs / 1000 });
 }
 
 /** In Workers other requests may be using it, and it has no connection beyond theirs. */
@@ -85,7 +94,7 @@ export class Clients {
       ...own.map(({ db }) => db),
       ...[...this.#used].filter((db) => !taken.has(poolsOf(db))),
     ];
-    await Promise.all(closed.map((db) => db.end({ timeout: Infinity })));
+    await Promise.all(closed.map((db) => closePools(db, Infinity)));
   }
 
   #takeForRequest(): Holdfast {

@@ -20,7 +20,7 @@ import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-build
 import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
 import { type Config, secondsToMs } from "./config.ts";
 import { refusal } from "./errors.ts";
-import { Clients, poolsOf } from "./idle-clients.ts";
+import { Clients, closePools, poolsOf } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
 import { PoolStats } from "./pool-stats.ts";
 import type { Place } from "./query.ts";
@@ -181,7 +181,7 @@ export class Instance implements Place {
     this.#subscriptions.clear();
     unreachable?.unregister(this);
     await Promise.all([
-      db?.end({ timeout }),
+      db && closePools(db, timeout),
       this.#clients?.close(),
       ...subscriptions.map((one) => one.unlisten()),
     ]);

@@ -158,6 +158,21 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
       });
     });
 
+    test("end() leaves the sessions of a request's other tags alone, and passes none on", async () => {
+      expect(await ask(place, "/tenants", { url, options: { max: 1 } })).toEqual([
+        null,
+        "ann",
+        "cy",
+      ]);
+      await until(() => proxy.open === 0, { what: "the connections to close" });
+      expect(place.takeLogs()).toEqual([]);
+    });
+
+    test("a request does not look for its connections among those of ended tags", async () => {
+      const request = () => ask(place, "/count-asked", { url, options: { max: 3 } });
+      expect([await request(), await request(), await request()]).toEqual([0, 0, 0]);
+    });
+
     test("end({ timeout: 0 }) does not wait for a running statement", async () => {
       await lockItems();
       let code: unknown;

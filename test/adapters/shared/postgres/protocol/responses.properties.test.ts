@@ -10,6 +10,7 @@ import { Lags } from "../../../../../adapters/shared/postgres/admin/replication-
 import { readOptions } from "../../../../../adapters/shared/postgres/config/options.ts";
 import { Descriptions } from "../../../../../adapters/connectors/postgres/connection/statements/descriptions.ts";
 import { PostgresConnection } from "../../../../../adapters/connectors/postgres/connector/postgres-connection.ts";
+import { RecentReport } from "../../../../../adapters/connectors/postgres/connector/recent-report.ts";
 import { UserDefinedTypes } from "../../../../../adapters/shared/postgres/types/user-defined-types.ts";
 import { Failure } from "../../../../../src/model/failure.ts";
 import { frame, int, nul, PROOF, report, WELCOME } from "../../../connectors/postgres/messages.ts";
@@ -78,6 +79,7 @@ async function play(turns: readonly Buffer[], cuts: readonly number[] = []): Pro
     refusals: new Refusals(),
     descriptions: new Descriptions(),
     ownTypes: new UserDefinedTypes(),
+    recentReport: new RecentReport(),
   });
   const outcomes: unknown[] = [];
   try {
