@@ -51,6 +51,8 @@ export interface ClientState extends ExactlyOnceClient {
 /** The owner of the I/O: the process, or in Workers a request. */
 export interface IoScope extends ExactlyOnceScope {
   readonly client: ClientState;
+  /** Only of a request: closes its connections once its calls have ended, and leaves later calls to a new scope. */
+  retire?(timeoutMs: number): Promise<void>;
 }
 
 /** Where a session's calls get their I/O scope. */

@@ -25,7 +25,8 @@ export const CONNECT_GRACE_MS = 500;
 /** The limit of a connect, and where to record what its failure shows of the endpoint. */
 export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
-  readonly asksRole?: ConnectOptions["asksRole"] | undefined;
+  readonly asksRole?: boolean | "full" | undefined;
+  readonly takesRecentReport?: boolean;
   readonly isForCall?: boolean;
   readonly slots?: ConnectSlots | undefined;
   readonly onProgress?: () => void;
@@ -43,7 +44,7 @@ export function connectLimitMs(
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
 export async function openConnection(
   connector: Connector,
-  { counts, asksRole, isForCall, onProgress, slots, ...bound }: ConnectBound,
+  { counts, asksRole, takesRecentReport, isForCall, onProgress, slots, ...bound }: ConnectBound,
   waitUntil?: (work: Promise<unknown>) => void,
   sendEarly?: ConnectOptions["sendEarly"],
 ): Promise<Connection> {
@@ -61,6 +62,7 @@ export async function openConnection(
       signal: controller.signal,
       ...(sendEarly && { sendEarly }),
       ...(asksRole && { asksRole }),
+      ...(takesRecentReport && { takesRecentReport }),
       ...(isForCall && { isForCall }),
       ...(onProgress && { onProgress }),
     });

@@ -395,11 +395,10 @@ export interface ConnectOptions {
    * transaction there, now or later in the login.
    */
   readonly sendEarly?: (connection: Connection) => boolean;
-  /**
-   * @internal The server's role is about to be asked for: a connector may do that with the login. `full`: see `inspect`.
-   * `recent`: a report that another client has just had will do, if the login shows the same server in the same role.
-   */
-  readonly asksRole?: boolean | "full" | "recent";
+  /** @internal The server's role is about to be asked for: a connector may do that with the login. `full`: see `inspect`. */
+  readonly asksRole?: boolean | "full";
+  /** @internal With `asksRole: true`: another client's recent report will do, if the login shows the same server in the same role. */
+  readonly takesRecentReport?: boolean;
   /** @internal A call waits for this health check, which may therefore use the credentials of that caller. */
   readonly isForCall?: boolean;
   /** @internal Where the platform limits pending connects: one is to be taken for each connect and fetch. */

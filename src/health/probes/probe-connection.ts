@@ -16,7 +16,7 @@ import { redact } from "../../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
 import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import type { OutcomeKind } from "../../model/outcome.ts";
-import type { ConnectOptions, LoginReport } from "../../ports/connector.ts";
+import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { POLL_MS } from "../../time/poll-pause.ts";
@@ -76,6 +76,12 @@ export function probeConnection(run: ProbeRun): Promise<ProbeResult> {
 function isUrgent({ endpoint, how }: ProbeRun): boolean {
   return !endpoint.member.said || endpoint.roleCheck.isWanted === true ||
     (how === "full" && endpoint.measurementAskedAt !== undefined);
+}
+
+/** Whether it is for a lone endpoint's first report, which is compared with no other unless a store has one. */
+function takesRecentReport({ scope: { client }, endpoint, how }: ProbeRun): boolean {
+  return how === "quick" && !endpoint.member.said && client.endpoints.size === 1 &&
+    !client.hooks.sharedMonitoring;
 }
 
 /** Whether it may need its caller's credentials. The client's own scope is that of the background tasks. */
@@ -247,24 +253,19 @@ async function askInUse(
   return isOpen ? NO_NEWS : undefined;
 }
 
-/** What the login of a probe's new connection is to ask. */
-function questionAtLogin(run: ProbeRun): NonNullable<ConnectOptions["asksRole"]> {
-  const { scope: { client }, endpoint: { member }, how } = run;
-  // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
-  if (!isUrgent(run)) return false;
-  if (how === "full") return "full";
-  // The first report of a lone endpoint is compared with no other, unless a store has one.
-  const isCompared = member.said !== undefined || client.endpoints.size > 1 ||
-    client.hooks.sharedMonitoring !== undefined;
-  return isCompared ? true : "recent";
-}
-
 async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
-  const { scope, endpoint } = run;
+  const { scope, endpoint, how } = run;
   const askedAt = bound.clock.now();
-  const asksRole = questionAtLogin(run);
+  // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
+  const asksRole = isUrgent(run) && how === "full" ? "full" : isUrgent(run);
   const onProgress = followLogin(scope.client, endpoint);
-  const terms = { ...bound, asksRole, isForCall: isForCall(run), onProgress } as const;
+  const terms = {
+    ...bound,
+    asksRole,
+    takesRecentReport: takesRecentReport(run),
+    isForCall: isForCall(run),
+    onProgress,
+  } as const;
   const opened = await borrowNew(scope, endpoint, terms);
   noteConnect(scope.client, endpoint, askedAt);
   noteStage(scope.client, endpoint, "answering");

@@ -63,7 +63,7 @@ export function opener(
         deadline.onExpiry((failure) => opened.end(failure));
         try {
           const send = ahead?.isDirect ? sendEarly && (() => sendEarly(opened)) : undefined;
-          await opened.login(ahead && { began: ahead.began, sendEarly: send }, options.asksRole);
+          await opened.login(ahead && { began: ahead.began, sendEarly: send }, options);
           return opened;
         } catch (error) {
           const failure = socketFailure(error);

@@ -192,12 +192,13 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */
   async login(
     pipelining?: LoginPipelining,
-    asksRole?: port.ConnectOptions["asksRole"],
+    { asksRole, takesRecentReport }: Pick<port.ConnectOptions, "asksRole" | "takesRecentReport"> =
+      {},
   ): Promise<void> {
     const pipeline = this.#pipeline;
     if (pipeline.state === "ended") throw alreadyEndedFailure(pipeline.endedBy);
     const { descriptions, refusals, lags, recentReport } = this.#parts;
-    const recent = asksRole === "recent" ? recentReport.find(performance.now()) : undefined;
+    const recent = takesRecentReport ? recentReport.find(performance.now()) : undefined;
     const role = asksRole && !recent
       ? firstRoleQuery(refusals, asksRole === "full" ? lags : undefined)
       : undefined;
@@ -215,7 +216,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (process) {
       this.backend = new PgBackend(this.runOptionalQuery, process, () => pipeline.received);
     }
-    if (asksRole !== "recent") return;
+    if (!takesRecentReport) return;
     const isWritablePrimary = this.toldRole === "primary" && !this.onlyReads;
     const facts = { server: process?.server, isWritablePrimary };
     if (recent) this.loginReport = recentReport.confirm(recent, facts, performance.now());

@@ -8,7 +8,6 @@
  */
 
 import type { Holdfast } from "../../../../mod.ts";
-import { RequestScope } from "../../../../src/client/request-scope.ts";
 import { connect, postgres } from "../../../connectors/postgres/mod.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
@@ -39,10 +38,8 @@ export function poolsOf(db: Holdfast): object {
 
 /** Closes the connections of `poolsOf(db)`, when its calls have ended or after the timeout. */
 export function closePools(db: Holdfast, timeoutMs: number): Promise<void> {
-  const pools = poolsOf(db);
-  return pools instanceof RequestScope
-    ? pools.retire(timeoutMs)
-    : db.end({ timeout: timeoutMs / 1000 });
+  const scope = isWorkerd ? db["~current"]()["~parts"].scope : undefined;
+  return scope?.retire?.(timeoutMs) ?? db.end({ timeout: timeoutMs / 1000 });
 }
 
 /** In Workers other requests may be using it, and it has no connection beyond theirs. */

@@ -50,7 +50,11 @@ describe.skipIf(whyNoCluster())(`a recent role report ${whyNoCluster() ?? ""}`, 
 
   /** The report that a new connector's login brings. `undefined`: the health check has to ask. */
   async function atLogin(url = own()): Promise<Inspection | undefined> {
-    const connection = await postgres(url).connect({ timeoutMs: 10_000, asksRole: "recent" });
+    const connection = await postgres(url).connect({
+      timeoutMs: 10_000,
+      asksRole: true,
+      takesRecentReport: true,
+    });
     await connection.close();
     return connection.loginReport?.report;
   }
