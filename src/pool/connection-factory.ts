@@ -278,7 +278,8 @@ export class ConnectionFactory {
     const early = host.earlyReads?.begin();
     try {
       const limitMs = host.limits.connectTimeoutMs;
-      const asksRole = host.watch.asksRole?.();
+      // The role query takes a new server process half as long as its start, so a whole wave does not send it.
+      const asksRole = permits.connecting <= host.limits.maxConnecting && host.watch.asksRole?.();
       const onProgress = (): void => {
         host.progressAt = clock.now();
       };

@@ -176,7 +176,7 @@ export class ServerLogin {
 
   /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share up to `most` logins. */
   async attempt(timeoutMs: number, most = 1): Promise<string | undefined> {
-    await this.#opened.open((signal) => this.#logIn(timeoutMs, signal), most);
+    await this.#opened.open((signal, isFirst) => this.#logIn(timeoutMs, signal, isFirst), most);
     return this.defaults;
   }
 
@@ -198,10 +198,10 @@ export class ServerLogin {
     return this.#opened.close();
   }
 
-  async #logIn(timeoutMs: number, signal: AbortSignal): Promise<Connection> {
+  async #logIn(timeoutMs: number, signal: AbortSignal, isFirst: boolean): Promise<Connection> {
     // The backoff after a wrong password applies only to holdfast's own logins, not to a `connect()` of the application.
     if (this.hasSucceeded) this.#backoff.forgetRefusal();
-    const asksRole = !this.hasSucceeded;
+    const asksRole = isFirst && !this.hasSucceeded;
     const connection = await this.#plain.connect({ timeoutMs, signal, asksRole });
     this.hasSucceeded = true;
     return connection;

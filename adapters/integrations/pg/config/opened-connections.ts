@@ -27,7 +27,8 @@ interface Round {
   hasOverlapped: boolean;
 }
 
-type LogIn = (signal: AbortSignal) => Promise<Connection>;
+/** `isFirst`: no other login of its round is running. */
+type LogIn = (signal: AbortSignal, isFirst: boolean) => Promise<Connection>;
 
 export class OpenedConnections {
   #round: Round | undefined;
@@ -78,7 +79,7 @@ export class OpenedConnections {
     this.#aborts.add(abort);
     round.hasOverlapped = round.running > 0;
     round.running++;
-    logIn(abort.signal).finally(() => this.#aborts.delete(abort)).then(
+    logIn(abort.signal, !round.hasOverlapped).finally(() => this.#aborts.delete(abort)).then(
       (connection) => this.#succeeded(round, connection),
       (failure: Failure) => this.#failed(round, failure, logIn),
     );

@@ -40,6 +40,15 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
     await until(() => proxy.open === 0, { what: "the end of all connections" });
   });
 
+  test("send the role query once", async () => {
+    await server.cluster.primary.query("alter database postgres set log_statement = 'all'");
+    const logged = () => server.cluster.primary.tail(1_000_000).split("from ts_stat(").length;
+    const before = logged(), { pool } = await start();
+    await burst(pool, 10);
+    // The first health check may follow.
+    expect(logged() - before).toBeOneOf([1, 2]);
+  });
+
   test("fail no query if the server has room for only some", async () => {
     const { primary, user } = server.cluster;
     await primary.query(`alter role ${user} connection limit 2`);
