@@ -1,6 +1,6 @@
 /**
  * The connections that `client.connect()` opens to check its login, until holdfast's pool takes them. As with `pg`, the
- * first clients of a pool log in at once. Unlike there, each is connected as soon as one login has succeeded: a server
+ * first clients of a pool log in at once. Unlike there, all are connected if one login has succeeded: a server
  * may have room for only some.
  *
  * @module
@@ -15,8 +15,13 @@ import type { Connection } from "../../../../src/ports/connector.ts";
 const KEEP_MS = 1_000;
 /** No further login begins beside one that has taken this long, as in holdfast's pool (our choice). */
 const SLOW_LOGIN_MS = 1_000;
+/**
+ * How long after a success the callers wait for the other logins. The first one also asks for the server's role, which
+ * takes a few milliseconds there and would take a round trip later (our choice).
+ */
+const GRACE_MS = 20;
 
-/** The logins for callers that wait together. It ends with the first success, or when all have failed. */
+/** The logins for callers that wait together. It ends with the last of them, or soon after the first success. */
 interface Round {
   readonly outcome: Promise<void>;
   readonly resolve: () => void;
@@ -25,6 +30,8 @@ interface Round {
   running: number;
   /** Whether several have run at the same time since the last one began alone. */
   hasOverlapped: boolean;
+  /** Set by a success. */
+  grace?: ReturnType<typeof setTimeout>;
 }
 
 /** `isFirst`: no other login of its round is running. */
@@ -55,9 +62,9 @@ export class OpenedConnections {
 
   /** A connection that is open, or the next of those that are still logging in. */
   take(): Connection | undefined | Promise<Connection | undefined> {
-    for (const [connection, timer] of this.#kept) {
-      this.#kept.delete(connection);
-      clearTimeout(timer);
+    const kept = [...this.#kept.keys()];
+    for (const connection of [...kept.filter(({ loginReport }) => loginReport), ...kept]) {
+      this.#forget(connection);
       if (connection.usable) return connection;
     }
     if (this.#takers.length >= this.#late) return undefined;
@@ -88,11 +95,8 @@ export class OpenedConnections {
   #succeeded(round: Round, connection: Connection): void {
     round.running--;
     if (round !== this.#round) this.#late--;
-    else {
-      this.#late += round.running;
-      this.#round = undefined;
-      round.resolve();
-    }
+    else if (round.running === 0) this.#resolve(round);
+    else round.grace ??= setTimeout(() => this.#resolve(round), GRACE_MS);
     const taker = this.#takers.shift();
     if (taker) return taker(connection);
     const keepMs = this.#isClosed ? 0 : KEEP_MS;
@@ -107,16 +111,28 @@ export class OpenedConnections {
       return;
     }
     if (round.running > 0) return;
+    if (round.grace) return this.#resolve(round);
     // A role's connection limit also counts the logins that it then refuses (`InitializeSessionUserId` in PostgreSQL).
     if (round.hasOverlapped && isFull(failure) && !this.#isClosed) return this.#begin(round, logIn);
     this.#round = undefined;
     round.reject(failure);
   }
 
+  #resolve(round: Round): void {
+    clearTimeout(round.grace);
+    this.#late += round.running;
+    this.#round = undefined;
+    round.resolve();
+  }
+
   #close(connection: Connection): Promise<void> {
+    this.#forget(connection);
+    return connection.close();
+  }
+
+  #forget(connection: Connection): void {
     clearTimeout(this.#kept.get(connection));
     this.#kept.delete(connection);
-    return connection.close();
   }
 }
 

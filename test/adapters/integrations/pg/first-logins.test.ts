@@ -3,6 +3,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Pool, type PoolConfig } from "../../../../adapters/integrations/pg/mod.ts";
 import { OpenedConnections } from "../../../../adapters/integrations/pg/config/opened-connections.ts";
+import type { Connection } from "../../../../src/ports/connector.ts";
 import { failure } from "../../../support/stage/mod.ts";
 import { mayBlockLogins } from "../../../../adapters/shared/postgres/connecting/supavisor.ts";
 import { startProxy, type TcpProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
@@ -64,6 +65,20 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
         { what: "the end of its sessions" },
       );
     }
+  });
+
+  test("let their clients go on beside one that a full pooler does not answer", async () => {
+    const connection = { usable: true, close: () => Promise.resolve() } as Connection;
+    const opened = new OpenedConnections();
+    let answerLate = (_: Connection): void => {};
+    await Promise.all([
+      opened.open(() => new Promise((resolve) => answerLate = resolve), 10),
+      opened.open(() => Promise.resolve(connection), 10),
+    ]);
+    const [first, second, third] = [opened.take(), opened.take(), opened.take()];
+    const late = { ...connection };
+    answerLate(late);
+    expect([first === connection, await second === late, third]).toEqual([true, true, undefined]);
   });
 
   test("are followed by a single one if they have all refused each other", async () => {
