@@ -77,6 +77,7 @@ export class Pool implements PoolParts {
   readonly abortListeners: AbortListeners = new AbortListeners();
   /** Connections that were returned while another one was placed. */
   readonly #unplaced: Lease[] = [];
+  #onOpened: (() => void) | undefined;
   #isPlacing = false;
   #isServingDue = false;
   /** The clock as it was last read when a connection was returned: reading it costs time. */
@@ -383,6 +384,11 @@ export class Pool implements PoolParts {
     for (const lease of this.leases) this.destroy(lease, "closing");
   }
 
+  /** Calls `listener` once, when the next connection is added. It replaces an earlier one. */
+  whenOpened(listener: (() => void) | undefined): void {
+    this.#onOpened = listener;
+  }
+
   /** Adds an opened connection to the pool. */
   add(connection: Connection, askedAt: number, because: ConnectReason): void {
     const now = this.clock.now();
@@ -394,6 +400,8 @@ export class Pool implements PoolParts {
     this.leases.add(lease);
     this.pipelines.connected(lease, now - askedAt);
     this.watch.opened(connection, askedAt, because);
+    this.#onOpened?.();
+    this.#onOpened = undefined;
     // The role that its handshake reported may have begun a new generation: the connection belongs
     // to that one.
     lease.generation = this.generation;

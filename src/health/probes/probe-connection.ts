@@ -32,6 +32,7 @@ import { followLogin, noteStage } from "../../topology/role-check.ts";
 import { recordError } from "../unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
+import { borrowFirst } from "./first-login.ts";
 import { SLOWER } from "../../topology/rules/silence-limits.ts";
 import { answeredCallAt } from "../../topology/last-answer.ts";
 
@@ -266,8 +267,8 @@ async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
     isForCall: isForCall(run),
     onProgress,
   } as const;
-  const opened = await borrowNew(scope, endpoint, terms);
-  noteConnect(scope.client, endpoint, askedAt);
+  const opened = await (endpoint.member.said ? borrowNew : borrowFirst)(scope, endpoint, terms);
+  if (!opened.lease) noteConnect(scope.client, endpoint, askedAt);
   noteStage(scope.client, endpoint, "answering");
   return await askOver(run, bound, opened, askedAt);
 }

@@ -1,5 +1,8 @@
 /** Statements of `holdfast/compat/postgres` that start together share round trips, and each has the outcome that it has alone. */
 
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import realPostgres from "postgres";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import type { Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
@@ -92,6 +95,25 @@ describe.skipIf(whyNoCluster())("statements that start together", () => {
       expect(await stored()).toEqual([1, 2, 3, 4, 5, 9, 10]);
     });
   });
+
+  test.skipIf(whyNoPooler()).each([2, 3])(
+    "a first burst is answered if its later logins take all %i sessions of PgBouncer",
+    async (size) => {
+      await using pooler = await startPooler(server.cluster, { mode: "session", size });
+      let accepted = 0;
+      // The first connection, on which the server's role is asked for, is never passed on.
+      const relay = createServer((client) => {
+        client.on("error", () => {});
+        if (++accepted === 1) return void client.resume();
+        const upstream = connect(pooler.port, "127.0.0.1");
+        pipeline(client, upstream, client, () => {});
+      }).listen(0, "127.0.0.1");
+      await once(relay, "listening");
+      onTestFinished(() => void relay.close());
+      const sql = open({ port: (relay.address() as AddressInfo).port, connect_timeout: 600 });
+      expect(await outcomes(upTo(30).map((n) => sql`select ${n}::int`))).toEqual(Array(30).fill(1));
+    },
+  );
 
   test("with max: 1, a transaction keeps the order around a setting, a script and a COMMIT", async () => {
     const sql = open({ max: 1 });
