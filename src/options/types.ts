@@ -170,8 +170,8 @@ export interface PoolOptions {
   readonly maxQueue?: number;
   // As in MongoDB CMAP.
   /**
-   * Most connects to one endpoint at once. Unless you set this, each quick login allows three more, until one fails or
-   * takes a second.
+   * Most connects to one endpoint at once. Unless you set this, each quick login raises it by three, until one
+   * fails or takes a second.
    * @default {2}; 3 in a request of a Worker
    * @range {1 to 1_000} count
    */

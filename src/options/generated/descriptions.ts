@@ -105,7 +105,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "pool.maxQueue":
     "Most calls that wait for a connection to one endpoint. A waiting query takes about 3 kB.",
   "pool.maxConnecting":
-    "Most connects to one endpoint at once. Unless you set this, each quick login allows three more, until one fails or takes a second.",
+    "Most connects to one endpoint at once. Unless you set this, each quick login raises it by three, until one fails or takes a second.",
   "pool.maxPipeline": "Most quick statements sent together on one connection; 1: no pipelining.",
   "pool.acquireTimeoutMs":
     "How long a call waits for a connection before it tries another endpoint. Unless you set this, a call waits until its deadline if there is no other endpoint or the queue moves fast enough.",
