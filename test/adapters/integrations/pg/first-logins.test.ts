@@ -70,7 +70,7 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
   test("let their clients go on beside one that a full pooler does not answer", async () => {
     const connection = { usable: true, close: () => Promise.resolve() } as Connection;
     const opened = new OpenedConnections();
-    let answerLate = (_: Connection): void => {};
+    let answerLate: (connection: Connection) => void = () => {};
     await Promise.all([
       opened.open(() => new Promise((resolve) => answerLate = resolve), 10),
       opened.open(() => Promise.resolve(connection), 10),
