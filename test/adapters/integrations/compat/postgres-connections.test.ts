@@ -36,9 +36,10 @@ describe.skipIf(whyNoCluster())(
         for (let i = 0; i < 20; i++) {
           const sql = postgres(server.url, {
             ...options,
-            onnotice: ({ message }) => notices.push(`${i} ${message}`),
+            onnotice: ({ message }) => notices.push(`${i} ${/n(\d+)_/.exec(message ?? "")?.[1]}`),
           });
-          await sql.unsafe(`do $$ begin raise notice '${i}'; end $$`);
+          // The name is truncated with a notice. After a DO block, only the garbage collector would close the connection.
+          await sql.unsafe(`select 1 as n${i}_${"x".repeat(63)}`);
         }
         expect(notices).toEqual(Array.from({ length: 20 }, (_, i) => `${i} ${i}`));
         await until(async () => await connections() <= 8, { what: "the others are closed" });
