@@ -7,7 +7,7 @@
  */
 
 import { afterLogin, type ConnectRamp, freshRamp, lowered, rampAt } from "./rules/connect-ramp.ts";
-import { connectsToBegin, mayGrow } from "./rules/permits.ts";
+import { connectsToBegin, mayGrow, sizeOf } from "./rules/permits.ts";
 import { mayLackCaller } from "../outcomes/about-server.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { ConnectReason } from "../model/connection-event.ts";
@@ -163,9 +163,11 @@ export class ConnectionFactory {
     const { permits, leases, counts, limits, keeps, earlyReads } = this.#host;
     const isForCallers = this.#host.watch.isPaused?.() === true;
     const isWarm = this.#isWarm && !isPausing && !isForCallers;
+    // No caller waits for the minimum, so the ramp does not apply to it.
+    const min = Math.min(limits.min, sizeOf(permits) - permits.connecting + limits.maxConnecting);
     const wanted = connectsToBegin(
       permits,
-      { min: isWarm ? limits.min : 0, maxConnecting: this.#ramp.maxConnecting },
+      { min: isWarm ? min : 0, maxConnecting: this.#ramp.maxConnecting },
       (place) => this.#waitLeftMs(place, now) <= 0,
     );
     for (let n = wanted; n > 0; n--) void this.connect();
