@@ -6,7 +6,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { replacedPrimaryAdvice } from "../../adapters/shared/api-format/replaced-primary.ts";
+import { replacedPrimaryAdvice } from "../../src/model/replaced-primary.ts";
 import { sourceOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import { type Feed, type FeedConnection, openFeed } from "../feed/feed.ts";
@@ -101,7 +101,7 @@ interface HeadlineProps {
 /** The status headline. Screen readers announce each change, so it changes only when the cluster's state does. */
 function Headline({ state: { failover }, stats }: HeadlineProps): JSX.Element {
   const { tone, text, impact } = summarise(stats, failover);
-  const advice = replacedPrimaryAdvice(stats);
+  const advice = stats.replacedPrimary && replacedPrimaryAdvice(stats.replacedPrimary);
   useEffect(() => {
     document.title = `${text} · holdfast`;
   }, [text]);
@@ -113,7 +113,9 @@ function Headline({ state: { failover }, stats }: HeadlineProps): JSX.Element {
       <p>{impact}</p>
       {advice && (
         <p class="notice">
-          {advice.sentences.join(" ")} <code>{advice.command}</code>
+          {advice.map(({ text, command }) => (
+            <span key={text}>{text} {command && <code>{command}</code>}</span>
+          ))}
         </p>
       )}
       <p class={stats.sharing && stats.sharing.state !== "fresh" ? "notice" : "none"}>

@@ -37,7 +37,8 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { secretsOf } from "./operation.ts";
 import { factsOf } from "./prepare-operation.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
-import { whyNoStandIn } from "../topology/rules/stand-in.ts";
+import { replacedPrimaryOf } from "../health/replaced-primary.ts";
+import { replacedPrimaryAdvice } from "../model/replaced-primary.ts";
 import { whyPassedOver } from "../topology/rules/system-identifier.ts";
 import { describeNow } from "../health/server-description.ts";
 
@@ -207,7 +208,7 @@ function errorOfKind(
   const wait = client.hooks.describeWait(client, operation);
   const advice = fullPoolAdvice(last.failure) +
     lastingRefusalAdvice({ kind: outcome.kind, message });
-  return new UnavailableError(worded(text + wait + advice) + passedOver(client), facts);
+  return new UnavailableError(worded(text + wait + advice) + otherPrimaries(client), facts);
 }
 
 function exhaustedMessage(
@@ -337,20 +338,34 @@ export function describeEndpoints(
     const failure = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
     length += failure.length;
     return `${endpoint.id} (${role}${at}${reason === role ? "" : `, ${reason}`}${failure})`;
-  }).join(", ") + passedOver(client);
+  }).join(", ") + otherPrimaries(client);
 }
 
-/** A sentence for each server that runs as a primary, but was replaced, or may be one of another database. */
-function passedOver({ endpoints, topology }: CallClient): string {
+/** Why the servers that run as primaries get no calls. */
+function otherPrimaries(client: CallClient): string {
+  return otherDatabases(client) + waysOut(client);
+}
+
+/** A sentence for each server that runs as a primary, but may be one of another database. */
+function otherDatabases({ endpoints, topology }: CallClient): string {
   return [...endpoints.values()].map((endpoint) => {
-    const foreign = whyPassedOver(topology, endpoint.member);
-    const why = foreign === undefined
-      ? whyNoStandIn(topology, endpoint.member)
-      : `${foreign}. Check the addresses`;
+    const why = whyPassedOver(topology, endpoint.member);
     if (why === undefined) return "";
     const name = `Endpoint "${endpoint.id}"${atAddress(endpoint)}`;
-    return `. ${name} runs as a primary, but was passed over: ${why}`;
+    return `. ${name} runs as a primary, but was passed over: ${why}. Check the addresses`;
   }).join("");
+}
+
+/** What to do while only a server that lacks writes runs as a primary. */
+function waysOut(client: CallClient): string {
+  const replaced = replacedPrimaryOf(client, client.runtime.clock.now());
+  if (!replaced) return "";
+  const steps = replacedPrimaryAdvice(replaced);
+  const sentences = steps.map(({ text, command }) => command ? `${text} \`${command}\`.` : text);
+  if (steps.some(({ command }) => command)) {
+    sentences.push("In code, that is db.failover(from, to).");
+  }
+  return `. ${sentences.join(" ").slice(0, -1)}`;
 }
 
 /** After so many characters of failures, further endpoints show only the kind of theirs (our choice). */

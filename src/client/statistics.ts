@@ -15,7 +15,8 @@ import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { EndpointStats, Stats, TotalStats } from "./stats-types.ts";
 import { addressOf } from "../outcomes/address.ts";
-import { replacedPrimaryOf, statusOf } from "../health/server-status.ts";
+import { replacedPrimaryOf } from "../health/replaced-primary.ts";
+import { statusOf } from "../health/server-status.ts";
 
 /** Reads all statistics. */
 export function readStats(client: ClientState): Stats {

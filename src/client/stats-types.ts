@@ -158,10 +158,15 @@ export interface Stats {
   /** Present while writes are refused, because nothing shows which of these primaries is the right one. */
   readonly disputed?: readonly string[];
   /**
-   * Present while the primary (`by`) does not answer, and a server that it has replaced (`id`) runs as a primary but gets
-   * no calls. `db.failover(by, id)` chooses that server, which lacks the writes since it was replaced.
+   * Present while the primary (`by`) is away, and a server that lacks its writes (`id`) runs as a primary but gets no
+   * calls: an old primary, a promoted copy or another cluster. `replica` is a replica that has those writes, and so the
+   * safer one to promote. `db.failover(by, id)` chooses the outdated server.
    */
-  readonly replacedPrimary?: { readonly id: string; readonly by: string };
+  readonly replacedPrimary?: {
+    readonly id: string;
+    readonly by: string;
+    readonly replica?: string;
+  };
   /** The highest primary generation seen (PostgreSQL: timeline); 0: none yet. */
   readonly epoch: number;
   /** Calls in progress. */

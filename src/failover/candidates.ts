@@ -6,6 +6,8 @@
  */
 
 import { stillReceives } from "./rules/detect-primary-failure.ts";
+import { stoppedReceiving } from "./rules/candidate.ts";
+import { hadStoppedReceiving } from "../health/stopped-receiving.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 import { requestCheck, requestVitals } from "../health/probes/requests.ts";
@@ -65,13 +67,17 @@ export async function chooseCandidate(
     if (living.length === 0) return undefined;
     if (round === 0) continue;
     vague = findWithoutPosition(living, positions);
-    if (!vague) return { to: mostAdvanced(living, positions) };
+    if (!vague) return unlessStopped(mostAdvanced(living, positions), from);
   }
   if (!vague) return undefined;
   return {
     to: vague,
     because: `endpoint "${vague.id}" lives, but did not report its replication position`,
   };
+}
+
+function unlessStopped(to: FailoverEndpoint, from: FailoverEndpoint): Choice {
+  return hadStoppedReceiving(to, from) ? { to, because: stoppedReceiving(to.id, from.id) } : { to };
 }
 
 /** Probes all replicas, including those that may not be promoted: they too show whether the primary still writes. */

@@ -9,6 +9,7 @@ import { hasRecord, notePrimary } from "./rules/synchronous-evidence.ts";
 import { ServerSession } from "./server-session.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { hadStoppedReceiving } from "../health/stopped-receiving.ts";
 import { callPromoteHook } from "./hooks.ts";
 import { emitFailover } from "./run-failover.ts";
 import { describeStep } from "./describe-step.ts";
@@ -119,15 +120,20 @@ export class ServerSessions {
       synchronousNames: known?.view.synchronousNames,
       demanded: isAutomatic ? settings.recovery.synchronous : 0,
       known,
-      servers: this.all.map(({ endpoint: { id, member, circuit, connector }, view, locked }) => ({
-        id,
-        name: failoverMemory.standbyNames.get(id),
-        view,
-        locked,
-        isPromotable: member.endpoint.promotable && !member.isOtherDatabase &&
-          circuit.phase !== "isolated",
-        followAt: connector.followAt ?? id,
-      })),
+      servers: this.all.map(({ endpoint, view, locked }) => {
+        const { id, member, circuit, connector } = endpoint;
+        return {
+          id,
+          name: failoverMemory.standbyNames.get(id),
+          view,
+          locked,
+          isPromotable: member.endpoint.promotable && !member.isOtherDatabase &&
+            circuit.phase !== "isolated",
+          hadStopped: isAutomatic && view?.role === "replica" &&
+            hadStoppedReceiving(endpoint, this.from, Number(view.position)),
+          followAt: connector.followAt ?? id,
+        };
+      }),
       isWaitOver,
     };
   }

@@ -19,7 +19,8 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { hasEvidence } from "../topology/rules/primary-contest.ts";
 import { isInReadOnlyMode, runningPrimaries } from "../topology/rules/members.ts";
 import { rewindAdvice } from "../topology/rules/rejoin-status.ts";
-import { absentSuccessor } from "../topology/rules/stand-in.ts";
+import { canBeChosen } from "../topology/rules/passed-over.ts";
+import { isBarred } from "../model/role-event.ts";
 import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
@@ -36,7 +37,7 @@ export interface ChangeOptions {
   readonly isFailback?: boolean;
 }
 
-/** Makes `to` the primary. `isChoice`: both already ran as primaries. Rejects with a `FailoverError`. */
+/** Makes `to` the primary. `isChoice`: it already ran as one. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
   from: FailoverEndpoint,
@@ -48,12 +49,16 @@ export async function changePrimary(
   const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
     runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
   const mayChoose = (): boolean => isNewer(to, from) || mayTakeRoleBack(client, to, isFailback);
-  if (!isFailback && to.member.bar && await mayStandIn(scope, from, to)) {
+  const choose = async (): Promise<FailoverReport> => {
     const report = await switchRoles(true);
     // Its next report makes the choice a decision, which the store records.
     await requestCheck(scope, to);
     return report;
-  }
+  };
+  const isSole = !isFailback && isBarred(to.member.role) && await isSolePrimaryOfCluster(scope, from, to);
+  // Replicas can only be pointed at a newer timeline of their own cluster.
+  const mayRepoint = isNewer(to, from) && to.member.role !== "foreign";
+  if (isSole && !(mayRepoint && canRunClusterPlan(client, from, to))) return await choose();
   if (!canRunClusterPlan(client, from, to)) {
     const isChoice = arePrimaries(client, from, to) && mayChoose();
     return { ...await switchRoles(isChoice && !isNewer(to, from)), isChoice };
@@ -65,6 +70,7 @@ export async function changePrimary(
     const lives = answersAsPrimary(sessions, from);
     const failure = sessions.of(to.id)?.failure;
     const isUnable = failure !== undefined && failure.origin !== "network";
+    if (isSole && isUnable) return await choose();
     const isChoice = (isUnable || (lives && isPromoted)) && await probeBoth(scope, from, to) &&
       mayChoose();
     // The choice needs no rights, only pointing the replicas at a newer timeline does.
@@ -82,7 +88,7 @@ export async function changePrimary(
     const report = await runFailover(client, plan);
     await wakeReplicas(sessions);
     if (lives) await demote(sessions, to.id, report.generation ?? 0);
-    return { ...report, isChoice };
+    return { ...report, isChoice: isChoice || isSole };
   } catch (error) {
     emitFailed(client, from.id, to.id, messageOf(error));
     throw error;
@@ -93,17 +99,16 @@ export async function changePrimary(
   }
 }
 
-/** Whether `to` is a replaced primary that runs while `from` does not answer. To choose it needs no rights. */
-async function mayStandIn(
+/** Whether `to` runs as a primary, while `from` is away or of another cluster. To choose it needs no rights. */
+async function isSolePrimaryOfCluster(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
 ): Promise<boolean> {
   const asked = from.member.absence ? [to] : [from, to];
   await Promise.all(asked.map((one) => requestCheck(scope, one)));
-  const { member, member: { claim, absence } } = to;
-  return claim !== undefined && !absence &&
-    absentSuccessor(scope.client.topology, member) === from.member;
+  const isAway = from.member.absence !== undefined || from.member.said?.report.role === "replica";
+  return canBeChosen(to.member) && (isAway || to.member.role === "foreign");
 }
 
 function canRunClusterPlan(

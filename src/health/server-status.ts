@@ -81,22 +81,3 @@ export function hasOnlyFailed(endpoint: HealthEndpoint): boolean {
   return endpoint.health.failures > 0 && answeredAt(endpoint) === -Infinity &&
     endpoint.connector.scalesToZero !== true;
 }
-
-/** A server that is barred as replaced and runs as a primary, while the recorded primary is away. */
-export function replacedPrimaryOf(
-  client: HealthClient,
-  now: number,
-): { readonly id: string; readonly by: string } | undefined {
-  const { members, decision } = client.topology;
-  const replaced = members.find(({ bar, absence, said: lastReport }) =>
-    bar?.reason === "replaced" && !absence && lastReport?.report.role === "primary"
-  );
-  const recorded = client.endpoints.get(decision?.id ?? "");
-  if (!replaced || !recorded) return undefined;
-  // A new client may know the outage only from the store. A server that refuses a login is running.
-  const { health, loginError } = statusOf(client, recorded, now);
-  const isAway = recorded.member.absence !== undefined || health === "down";
-  return isAway && loginError === undefined
-    ? { id: replaced.endpoint.id, by: recorded.id }
-    : undefined;
-}

@@ -33,7 +33,7 @@ export const BAR_REASONS = [
   "replaced",
   /** It was promoted beside the primary. */
   "copy",
-  /** It went away, and a server that was `alone` took over. If it returns, the servers' reports decide. */
+  /** It went away, and a server that was `alone` took over. If it returns, it may lack that one's writes. */
   "abandoned",
   /** It belongs to another cluster. */
   "foreign",
@@ -56,17 +56,15 @@ export interface Decision<Reason = PrimaryReason | BarReason> extends History {
   readonly isListedAsReplica?: boolean;
 }
 
-/** A server's counters of writes. If one of them is the same later, it has taken no write in between. */
+/** A server's count of transactions. If it is the same later, the server has taken no write in between. */
 export interface WriteCounts {
   readonly transactions: number;
-  /** A hash of its count of changed rows. */
-  readonly rows?: string;
 }
 
 /** Who the primary is. */
 export interface PrimaryDecision extends Decision<PrimaryReason> {
   readonly id: string;
-  /** Of a replaced primary that stands in for its successor: its counters before it got calls. */
+  /** Of a server that does not continue the history of the last primary: its count before it got calls. */
   readonly baseline?: WriteCounts | undefined;
 }
 

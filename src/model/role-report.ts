@@ -66,8 +66,6 @@ export interface RoleReport {
   readonly hasStreamed?: boolean;
   /** @internal On a primary: whether it has changed a row of this database. Replay and autovacuum do not count. */
   readonly hasWritten?: boolean;
-  /** @internal On a primary: the count of those rows. A crash resets it. */
-  readonly changedRows?: number;
   /** @internal On a primary: the `position` of its last checkpoint. */
   readonly checkpointPosition?: number;
   /** @internal On a primary: when this run of the server began, by the clock of `reportedAt`. */

@@ -121,8 +121,8 @@ export interface EndpointReport {
   readonly decision?: SentDecision;
   /** @internal For how long it has been the only running primary, without having been followed. */
   readonly aloneForMs?: number;
-  /** @internal With `aloneForMs`, of a replaced primary. */
-  readonly baseline?: WriteCounts;
+  /** @internal Of a copy: the process has seen the primary take a write since the copy was promoted. */
+  readonly lacksWrites?: boolean;
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
   /** The result of a half-open trial that this process had claimed. */
@@ -194,6 +194,8 @@ export interface EndpointSnapshot {
   readonly calledAgoMs?: number;
   /** @internal As in a report. */
   readonly aloneForMs?: number;
+  /** @internal As in a report, of any process. */
+  readonly lacksWrites?: boolean;
   /** @internal */
   readonly baseline?: WriteCounts;
   /** The trial under way, and the reporter that was granted it. */

@@ -7,7 +7,7 @@
  * @module
  */
 
-import type { BarReason, Decision, PrimaryDecision, WriteCounts } from "./decision.ts";
+import type { BarReason, Decision, PrimaryDecision } from "./decision.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { ObservedRole } from "./role-event.ts";
 import type { RoleReport } from "./role-report.ts";
@@ -110,6 +110,8 @@ export interface Trend {
   readonly restartedAt?: number | undefined;
   /** @internal Since when the server or the database is known to be in read-only mode. */
   readonly readOnlySince?: number | undefined;
+  /** @internal Of a replica: since when it has reported that it receives no WAL. */
+  readonly disconnectedSince?: number | undefined;
   /** Whether its address leads to several servers at a time, as a load balancer's does. */
   readonly isBalanced: boolean;
   /** Whether the next connection may lead to a primary: the last one did, or one of its several servers is one. */
@@ -195,18 +197,16 @@ export interface Topology {
   readonly lastPrimary?: LastPrimary | undefined;
   /** @internal Who the primary is, or was last: by this client's own decision, or by the store's record. */
   readonly decision?: PrimaryDecision | undefined;
-  /** @internal What other clients see while this client has no primary. */
+  /** @internal What other clients have seen of the primary and its rivals. */
   readonly seenByOthers?: {
     /** Other clients reach the primary. That finding is valid until this time. */
     readonly primaryUntil?: number;
     /** When another client last had an answer of the primary, if that was after this client lost it. */
     readonly primaryAt?: number;
     /** Other clients have found this server to be the only running primary. */
-    readonly alone?: {
-      readonly id: string;
-      readonly since: number;
-      readonly baseline?: WriteCounts | undefined;
-    };
+    readonly alone?: { readonly id: string; readonly since: number };
+    /** The ids of copies that lack a write which another client saw the primary take. */
+    readonly lackingWrites?: readonly string[];
   } | undefined;
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
   readonly vacantSince?: number | undefined;

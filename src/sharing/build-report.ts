@@ -19,7 +19,7 @@ import { isSteady, reporterOf } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/last-answer.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
-import { writeCountsOf } from "../topology/rules/stand-in.ts";
+import { hasMissedWrites } from "../topology/rules/passed-over.ts";
 import { proposedDecisions } from "./decisions.ts";
 import { withAge } from "./rules/snapshot.ts";
 import type { Member } from "../model/topology.ts";
@@ -57,13 +57,11 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
     endpoints: [...client.endpoints.values()].map((endpoint) => {
       const decision = decisions.get(endpoint.id);
       const aloneForMs = now - aloneSince(client.topology, endpoint.member);
-      const mayStandIn = aloneForMs >= 0 && endpoint.member.bar?.reason === "replaced";
-      const baseline = mayStandIn ? writeCountsOf(endpoint.member) : undefined;
       return {
         ...endpointReportOf(client, sharedState, endpoint, now),
         ...(decision && { decision: withAge(decision, now) }),
         ...(aloneForMs >= 0 && { aloneForMs }),
-        ...(baseline && { baseline }),
+        ...(hasMissedWrites(client.topology, endpoint.member) && { lacksWrites: true }),
       };
     }),
   };

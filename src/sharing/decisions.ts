@@ -74,11 +74,10 @@ function sightingsIn(
   }
   const alone = entries.find((one) => one.aloneSince !== undefined);
   const answered = hasAnswered ? { primaryAt: answeredAt } : undefined;
-  if (alone?.aloneSince === undefined) return answered;
-  return {
-    ...answered,
-    alone: { id: alone.id, since: alone.aloneSince, baseline: alone.baseline },
-  };
+  const lackingWrites = entries.filter((one) => one.lacksWrites).map((one) => one.id);
+  const seen = lackingWrites.length > 0 ? { ...answered, lackingWrites } : answered;
+  if (alone?.aloneSince === undefined) return seen;
+  return { ...seen, alone: { id: alone.id, since: alone.aloneSince } };
 }
 
 /** What the client has decided and the record lacks, by endpoint, with the primary; empty: there is nothing to propose. */
@@ -132,10 +131,10 @@ function isStorable(decision: Decision): boolean {
 
 /** The member's bar, as of its last report. */
 function currentBar(
-  { role, bar, system, said: lastReport, endpoint }: Member,
+  { role, bar, system, said: lastReport, endpoint, isOtherDatabase }: Member,
 ): Decision | undefined {
   const at = Math.max(bar?.at ?? -Infinity, lastReport?.at ?? -Infinity);
-  if (role === "foreign" && lastReport) {
+  if (role === "foreign" && lastReport && (bar || isOtherDatabase)) {
     const isListedAsReplica = endpoint.role === "replica";
     return { reason: "foreign", system, generation: 0, at, isListedAsReplica };
   }

@@ -98,7 +98,7 @@ function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
 export function planOf(from: EndpointStats, to: EndpointStats): string {
   const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
   const areRivals = from.health === "alive" && (to.disputed || from.role === "outdated");
-  if (areRivals || to.role === "outdated") {
+  if (areRivals || to.role === "outdated" || to.role === "foreign") {
     return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;
   }
   if (from.health === "alive" && from.role === "primary") {

@@ -5,7 +5,7 @@
  */
 
 import type { EndpointStats, Stats } from "../../../mod.ts";
-import { replacedPrimaryAdvice } from "../../shared/api-format/replaced-primary.ts";
+import { replacedPrimaryAdvice } from "../../../src/model/replaced-primary.ts";
 import {
   changesOf,
   disputedServers,
@@ -68,9 +68,9 @@ function alertLines(
   );
 }
 
-function replacedPrimaryLines(stats: StatsResponse): readonly string[] {
-  const { sentences = [], command } = replacedPrimaryAdvice(stats) ?? {};
-  return command === undefined ? sentences : [...sentences, `  ${command}`];
+function replacedPrimaryLines({ replacedPrimary }: StatsResponse): readonly string[] {
+  const steps = replacedPrimary ? replacedPrimaryAdvice(replacedPrimary) : [];
+  return steps.flatMap(({ text, command }) => command ? [text, `  ${command}`] : text);
 }
 
 /** Addresses that would push the reasons off the screen are listed below the table. */

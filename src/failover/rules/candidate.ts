@@ -32,3 +32,9 @@ export function mostAdvanced(replicas: readonly AnsweringServer[]): readonly Ans
       b.view.standbys.length - a.view.standbys.length
     );
 }
+
+/** Why the replica with the most changes is not promoted automatically. */
+export function stoppedReceiving(id: string, from: string): string {
+  return `"${id}" had stopped receiving while "${from}" still answered, and lacks the writes since: ` +
+    `bring "${from}" or a current replica back, or accept their loss with failover(from, to)`;
+}

@@ -17,7 +17,7 @@
  * @module
  */
 
-import { areComparable, mostAdvanced } from "./candidate.ts";
+import { areComparable, mostAdvanced, stoppedReceiving } from "./candidate.ts";
 import { catchUp } from "./catch-up.ts";
 import { requireStandby } from "./confirm.ts";
 import { committedCandidate, possibleCandidate } from "./commit-point.ts";
@@ -55,11 +55,21 @@ export function nextFailoverStep(state: FailoverState): FailoverStep {
   const candidate = decided ?? most.find(({ id }) => id === state.to) ?? most[0];
   if (!candidate) return refuse("no replica answers");
   return requireQuorum(quorum, decided) ??
-    (decided ? undefined : requireEvidence(quorum) ?? requireStandby(quorum, candidate)) ??
+    (decided ? undefined : requireCandidate(quorum, candidate)) ??
     lockServers(quorum.replicas) ??
     fenceReplicas(quorum, candidate) ??
     (decided ? undefined : catchUp(quorum, candidate)) ??
     promoteCandidate(quorum, candidate);
+}
+
+/** Refuses a candidate that may lack acknowledged commits, or whose own commits could not be confirmed. */
+function requireCandidate(quorum: Quorum, candidate: AnsweringServer): FailoverStep | undefined {
+  const { from, synchronous } = quorum.state;
+  // Where commits waited for standbys, none was acknowledged that the quorum lacks.
+  if (synchronous === 0 && candidate.hadStopped) {
+    return refuse(stoppedReceiving(candidate.id, from));
+  }
+  return requireEvidence(quorum) ?? requireStandby(quorum, candidate);
 }
 
 /** Refuses while too few servers answer; `undefined`: among those that answer, one has every acknowledged commit. */

@@ -17,6 +17,8 @@ export interface ObservedServer {
   readonly locked: "us" | "others" | "no";
   /** Whether it may become the primary: promotable, and not isolated by a person. Must not change during a failover. */
   readonly isPromotable: boolean;
+  /** Whether it had stopped receiving while the old primary answered. Not set if a person asked for this failover. */
+  readonly hadStopped?: boolean;
   /** Where replicas reach it (`host:port`). */
   readonly followAt: string;
 }

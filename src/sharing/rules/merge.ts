@@ -25,6 +25,7 @@ export interface CachedEndpoint {
   readonly follows?: SharedEndpoint["follows"];
   readonly answeredAt?: number | undefined;
   readonly calledAt?: number | undefined;
+  readonly lacksWrites?: boolean | undefined;
   readonly baseline?: SharedEndpoint["baseline"];
   readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */

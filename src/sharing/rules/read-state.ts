@@ -103,6 +103,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   outdatedAt: readNumber,
   follows: FOLLOWED,
   aloneSince: readNumber,
+  lacksWrites: readFlag,
   baseline: WRITE_COUNTS,
   users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.

@@ -114,7 +114,6 @@ const DECISION: Schema<SentDecision> = {
 
 export const WRITE_COUNTS: Schema<WriteCounts> = {
   transactions: [readCount, REQUIRED],
-  rows: matching(/^\w{1,13}$/),
 };
 
 export const FOLLOWED: Schema<FollowedTimeline> = {
@@ -149,7 +148,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   follows: FOLLOWED,
   decision: DECISION,
   aloneForMs: readMs,
-  baseline: WRITE_COUNTS,
+  lacksWrites: readFlag,
   role: ROLE,
   lag: LAG,
   trial: {
@@ -194,6 +193,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   answeredAgoMs: readMs,
   calledAgoMs: readMs,
   aloneForMs: readMs,
+  lacksWrites: readFlag,
   baseline: WRITE_COUNTS,
   trial: { token: [readCount, REQUIRED], by: [readReporter, REQUIRED] },
   because: toReason,

@@ -44,15 +44,14 @@ export function recordDecisions(cluster: Cluster, report: Report, terms: Terms):
   const endpoints = cluster.endpoints.map((one) => {
     const subject = subjects.find(({ stored }) => stored === one);
     if (!subject) return one;
-    const { decision: recorded, aloneSince: _, baseline: first, ...rest } = one;
+    const { decision: recorded, aloneSince: _, baseline, lacksWrites, ...rest } = one;
     const decision = accepted ? accepted.get(one.id) : recorded;
     const aloneSince = accepted ? undefined : aloneSinceOf(subject, subjects, terms.now);
-    // The first counters hold: later ones may include a write that the server took as a stand-in.
-    const whileAlone = aloneSince === undefined ? undefined : first ?? subject.told.baseline;
-    const baseline = decision?.reason === "alone" ? first : whileAlone;
+    const isLacking = decision?.reason === "copy" && (lacksWrites ?? subject.told.lacksWrites);
     return {
       ...rest,
-      ...(baseline && { baseline }),
+      ...(isLacking && { lacksWrites: true }),
+      ...(baseline && decision?.reason === "alone" && { baseline }),
       ...(decision && !hasRejoined(one, decision) && { decision }),
       ...(aloneSince !== undefined && { aloneSince }),
     };
@@ -141,10 +140,9 @@ function barOfFormer({ decision, role }: SharedEndpoint, next: Decision): Decisi
   if (system !== next.system) return { ...former, reason: "foreign" };
   // It may be another address of the same server.
   if (generation === next.generation) return undefined;
-  return {
-    ...former,
-    reason: next.reason !== "alone" && continues(next, former) ? "replaced" : "abandoned",
-  };
+  const isReplaced = next.reason === "commanded" ||
+    (next.reason !== "alone" && continues(next, former));
+  return { ...former, reason: isReplaced ? "replaced" : "abandoned" };
 }
 
 /** Since when clients wait to follow this server. It ends when the server fails, or a primary answers. */

@@ -89,6 +89,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
     ...(calledAt !== undefined && { calledAgoMs: now - calledAt }),
     ...(aloneSince !== undefined && { aloneForMs: now - aloneSince }),
+    ...(endpoint.lacksWrites && { lacksWrites: true }),
     ...(baseline && { baseline }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),

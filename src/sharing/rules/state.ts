@@ -136,7 +136,9 @@ export interface SharedEndpoint {
   readonly decision?: Decision & { readonly number: number };
   /** Since when it has been the only running primary, without having been followed. */
   readonly aloneSince?: number;
-  /** Of a replaced primary: its counters at that time. They are kept while it stands in for its successor. */
+  /** Of a copy: a process has seen the primary take a write since the copy was promoted. */
+  readonly lacksWrites?: boolean;
+  /** Of a replaced primary that the release e701310a used in the place of its absent successor: its count before that. */
   readonly baseline?: WriteCounts;
   /**
    * Since when the endpoint is down by all evidence, but held in use because nothing could replace

@@ -170,7 +170,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
       ) ||
       one.follows?.timeline !== was.follows?.timeline ||
       one.decision !== was.decision || one.aloneSince !== was.aloneSince ||
-      (["outdatedAt", "answeredAt"] as const).some((name) =>
+      (["outdatedAt", "answeredAt", "lacksWrites"] as const).some((name) =>
         (one[name] === undefined) !== (was[name] === undefined)
       ) ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;

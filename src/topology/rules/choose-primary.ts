@@ -6,8 +6,7 @@
  * 1. The choice of an operator or of holdfast's own failover holds. Putting one server into
  *    read-only mode for a cutover counts as such a choice.
  * 2. A server that was promoted while the primary was down or silent stays the primary, and the old
- *    primary is barred (`decision.ts`). If the old one has stood in for it since, that holds as long
- *    as the stand-in has taken no write (`stand-in.ts`).
+ *    primary is barred (`decision.ts`).
  * 3. If this client saw the primary keep running during the promotion, the promoted server is only
  *    a *copy*, and is barred.
  * 4. If no client saw the promotion, the servers' reports decide. They may leave the choice open.
@@ -17,6 +16,7 @@
 
 import type { Member } from "../../model/topology.ts";
 import { hasLost, isInReadOnlyMode, reportOf, transactionsOf } from "./members.ts";
+import { isUnwritten } from "./passed-over.ts";
 import {
   BRIEF_MS,
   CONFIRMED_MS,
@@ -29,7 +29,6 @@ import {
   type PrimaryPolicy,
   RECENT_MS,
 } from "./primary-contest.ts";
-import { isUnwrittenStandIn } from "./stand-in.ts";
 import { isForeign } from "./system-identifier.ts";
 
 /**
@@ -60,14 +59,31 @@ export function choosePrimary(rivals: Rivals): Member | undefined {
   if (!hasEvidence(newer)) return isSameTimeline && older.role === "primary" ? older : newer;
   const chosen = chosenByOperator(rivals);
   if (chosen) return chosen;
-  if (isUnwrittenStandIn(rivals.decision, older, newer)) return newer;
-  if (isUnwrittenStandIn(rivals.decision, newer, older)) return older;
+  if (givesRoleBack(rivals, older, newer)) return newer;
+  if (givesRoleBack(rivals, newer, older)) return older;
   if (isSameTimeline && isCutover(rivals, newer, older)) return older;
   if (isCutover(rivals, older, newer)) return newer;
   if (hasLost(older) && !hasLost(newer)) return newer;
   if (newer.bar?.reason === "replaced") return older;
-  if (isSameTimeline && wasSeenThroughout(newer, older)) return newer;
-  return chosenByObservation(rivals);
+  const hasKeptRunning = isSameTimeline && wasSeenThroughout(newer, older);
+  return unlessAbandoned(rivals, hasKeptRunning ? newer : chosenByObservation(rivals));
+}
+
+/**
+ * Whether the store has recorded a replaced primary in the place of its absent successor, and it has taken no write. Only
+ * the release e701310a wrote such records, which it marked with a baseline.
+ */
+function givesRoleBack({ decision }: Rivals, present: Member, returned: Member): boolean {
+  return decision?.number !== undefined && returned.bar?.reason === "abandoned" &&
+    isUnwritten(decision, present);
+}
+
+/** The reports do not give the role back to a returned primary that lacks writes of the server which took over. */
+function unlessAbandoned({ older, newer, decision }: Rivals, chosen: Member | undefined): Member | undefined {
+  const other = chosen === older ? newer : older;
+  if (chosen?.bar?.reason !== "abandoned" || decision?.id !== other.endpoint.id) return chosen;
+  if (decision.reason === "commanded") return other;
+  return isUnwritten(decision, other) ? chosen : undefined;
 }
 
 /** Weighs what this client saw of the promotion against what the servers report now. */

@@ -12,7 +12,6 @@ import {
   type History,
   isSameHistory,
   type PrimaryReason,
-  type WriteCounts,
 } from "../../model/decision.ts";
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import { choosePrimary } from "./choose-primary.ts";
@@ -23,11 +22,11 @@ import {
   isInReadOnlyMode,
   reportOf,
   runningPrimaries,
+  transactionsOf,
   withMembers,
 } from "./members.ts";
 import { startEpoch, undecidedBy } from "./primary-claims.ts";
 import { CONFIRMED_MS, contestOf, type PrimaryPolicy } from "./primary-contest.ts";
-import { writeCountsOf } from "./stand-in.ts";
 
 /**
  * Makes the server that wins against every other one the primary. If no server does, the roles do
@@ -72,20 +71,14 @@ export function withDecision(topology: Topology, now: number): Topology {
   const next = { id, system, generation };
   const reason = reasonFor(topology, primary, next);
   if (next.id === last?.id && isSameHistory(next, last) && reason !== "commanded") return topology;
-  const baseline = reason === "alone" ? baselineOf(topology, primary) : undefined;
+  const mayBeUndone = reason === "alone" || reason === "cutover";
+  const baseline = mayBeUndone ? { transactions: transactionsOf(primary) } : undefined;
   const decision = { ...next, reason, at: now, former: formerHistory(last, next), baseline };
   return withMembers({ ...topology, decision }, (m) => {
     if (m === primary) return m.bar ? { ...m, bar: undefined } : m;
     if (m.endpoint.id !== last?.id || m.role !== "outdated" || !m.absence) return m;
     return barred(m, reason === "alone" ? "abandoned" : "replaced", now);
   });
-}
-
-/** The counters of a replaced primary that becomes a stand-in. The store's are from before any client used it. */
-function baselineOf({ seenByOthers }: Topology, primary: Member): WriteCounts | undefined {
-  if (primary.bar?.reason !== "replaced") return undefined;
-  const { id, baseline } = seenByOthers?.alone ?? {};
-  return id === primary.endpoint.id ? baseline : writeCountsOf(primary);
 }
 
 function reasonFor(topology: Topology, primary: Member, next: History): PrimaryReason {

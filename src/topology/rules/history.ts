@@ -164,13 +164,8 @@ function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord 
   const kept = formatPosition({ ...present, position: keptPosition(old, present) ?? 0 });
   const because =
     `${opening} from ${kept}; "${former.id}" ${describeLastSeen(old, present, member)}. ` +
-    `${LOSS_WARNING}${describeAmounts(lost)}${adviceAfter(after, former)}`;
+    `${LOSS_WARNING}${describeAmounts(lost)}${SAVE_ADVICE}`;
   return { ...event, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
-}
-
-function adviceAfter({ decision }: Topology, former: LastPrimary): string {
-  if (!decision?.baseline) return SAVE_ADVICE;
-  return `: start "${former.id}", which gets the role back unless "${decision.id}" has taken a write by then`;
 }
 
 function describeLastSeen(old: RoleReport, next: RoleReport, member: Member | undefined): string {

@@ -29,7 +29,7 @@ import {
   runningPrimaries,
   withMembers,
 } from "./members.ts";
-import { absentSuccessor } from "./stand-in.ts";
+import { isFollowedByReplicas, lacksWrites } from "./passed-over.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
 /** Makes an endpoint the primary, and its generation the epoch. */
@@ -75,9 +75,7 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const contest = contestOf(topology, member, leader);
     if (unanswered(contest).length > 0) continue;
-    if (
-      !absentSuccessor(topology, member) && isAccepted(contest, isReachedByOthers(topology, now))
-    ) {
+    if (isAccepted(topology, contest, now)) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
     if (member.role !== "outdated") return replaceMember(topology, { ...member, role: "outdated" });
@@ -87,19 +85,22 @@ function decideFirst(topology: Topology, now: number): Topology {
 
 /**
  * Whether a new claimant becomes the primary now. If it is refused and the primary stays silent,
- * `sole-primary.ts` decides when it gets the role after all.
+ * `sole-primary.ts` decides whether it gets the role after all.
  */
-function isAccepted(contest: Contest, isOlderReached: boolean): boolean {
+function isAccepted(topology: Topology, contest: Contest, now: number): boolean {
   const { newer, older } = contest;
   if (newer.generation === older?.generation) return false;
-  if (!hasEvidence(newer)) return true;
   if (older?.claim && !older.absence) {
-    return choosePrimary({ ...contest, older }) === newer;
+    return !hasEvidence(newer) || choosePrimary({ ...contest, older }) === newer;
   }
+  if (lacksWrites(topology, newer) && !isFollowedByReplicas(topology, newer)) return false;
+  if (!hasEvidence(newer)) return true;
+  if (isReachedByOthers(topology, now)) return false;
   const lead = followersLead(contest);
   // Without the primary's report nothing shows what a barred server lacks.
-  if (isOlderReached || (hasLost(newer) && (older ? !older.said : lead <= 0))) return false;
-  return lead === 0 ? !lacksAny(contest) : lead > 0;
+  if (hasLost(newer) && (older ? !older.said : lead <= 0)) return false;
+  // The other clients of a store need time to report a write that a barred server lacks.
+  return lead === 0 ? newer.bar?.number === undefined && !lacksAny(contest) : lead > 0;
 }
 
 /** Whether only this client is cut off from the primary. */

@@ -13,6 +13,7 @@ import { isReadByTag, type Member, type Topology } from "../../model/topology.ts
 import type { RoleReport } from "../../model/role-report.ts";
 import { isAbandoned } from "./history.ts";
 import { livingPrimary } from "./lineage.ts";
+import { lacksWrites } from "./passed-over.ts";
 import { contestOf, missingTransactions } from "./primary-contest.ts";
 
 /** A replica that recovers by itself does so within a second or two (13 to 100 ms measured). */
@@ -183,6 +184,9 @@ export function stillPrimary(topology: Topology, member: Member): string {
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
   if (topology.vacantSince !== undefined) {
+    if (lacksWrites(topology, member)) {
+      return `${claim}. Nothing is sent there, also while ${other} is away, because it lacks that server's writes`;
+    }
     return `${claim}. No other primary answers: if that lasts, it gets the calls, unless ` +
       'recovery.onHistoryChange is "refuse"';
   }

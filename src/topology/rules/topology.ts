@@ -87,6 +87,7 @@ import {
   withDatabase,
   withStoredMark,
 } from "./other-database.ts";
+import { canBeChosen, withForeignBars } from "./passed-over.ts";
 import type { PrimaryPolicy } from "./primary-contest.ts";
 import { followSolePrimary } from "./sole-primary.ts";
 import { nextTrend } from "./trend.ts";
@@ -140,8 +141,10 @@ export function stepTopology(
   if (lone) return withDecision(withLastPrimary(lone, now), now);
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
-  const settle = (next: Topology): Topology =>
-    withDecision(withLastPrimary(decideRunning(decideDatabases(next, now), policy, now), now), now);
+  const settle = (next: Topology): Topology => {
+    const decided = decideRunning(decideDatabases(next, now), policy, now);
+    return withForeignBars(withDecision(withLastPrimary(decided, now), now), now);
+  };
   const noted = settle(applied);
   if (event.type !== "reported" && event.type !== "missed") return noted;
   const followed = followSolePrimary(noted, policy, now);
@@ -348,15 +351,18 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
   if (!target || target.draining || target.endpoint.access === "readOnly") {
     return topology;
   }
-  if (target.role === "foreign" && !isBesideReference(topology, target)) return topology;
-  const known = target.role === "primary" && target.confirmedAt !== undefined;
-  const primary: Member = known
-    ? target
-    : { ...target, role: "primary", confirmedAt: now, appointed: true };
   const assignment = { from, to, at: now };
   const assigned = isAlike(topology.assignment, assignment)
     ? topology
     : { ...topology, assignment };
+  // Another cluster gets the role with its next report (`sole-primary.ts`).
+  if (target.role === "foreign" && !isBesideReference(topology, target)) {
+    return !target.said || canBeChosen(target) ? assigned : topology;
+  }
+  const known = target.role === "primary" && target.confirmedAt !== undefined;
+  const primary: Member = known
+    ? target
+    : { ...target, role: "primary", confirmedAt: now, appointed: true };
   return makePrimary(assigned, primary, (m) => m.endpoint.id === from || areRivals(m, target));
 }
 

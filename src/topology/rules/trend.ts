@@ -24,8 +24,20 @@ export function nextTrend(member: Member, report: RoleReport, now: number): Tren
     steadySince: isSteady ? steadySince : now,
     ...serversAtAddress(member, report, now),
     replicated: Math.max(transactions, isIdleReplica ? replicated : 0),
+    disconnectedSince: disconnectedSince(member, report, now),
     grewAfter: transactions > (last?.transactions ?? Infinity) ? lastReport?.at : grewAfter,
   };
+}
+
+/** Since when a replica has reported that it receives no WAL. A new position shows that it did in between. */
+function disconnectedSince(
+  { trend, said: lastReport }: Member,
+  { receiving, receivedPosition }: RoleReport,
+  now: number,
+): number | undefined {
+  if (receiving !== false) return undefined;
+  const isUnbroken = receivedPosition === lastReport?.report.receivedPosition;
+  return isUnbroken ? trend?.disconnectedSince ?? now : now;
 }
 
 /** Since when the server is known to be in read-only mode; `undefined`: it is not in that mode. */

@@ -59,7 +59,7 @@ describe("after a failover", () => {
     expect([(await p.write(warm)).by, (await writeOnce()).by]).toEqual(["a", "a"]);
   });
 
-  test("clients with short timeouts share the wait for an old primary that is left alone", async () => {
+  test("clients with short timeouts never use an old primary that is left alone", async () => {
     const { p, a, b, warm, writeOnce } = await afterFailover();
     await p.clock.runUntil(warm.close());
     b.crash();
@@ -69,8 +69,7 @@ describe("after a failover", () => {
       served.push((await writeOnce(2_000)).by);
       await p.clock.advance(58_000);
     }
-    expect(served.slice(0, 10)).not.toContain("a");
-    expect(served.at(-1)).toBe("a");
+    expect(served).not.toContain("a");
   });
 
   test("an earlier release keeps the record when it writes the state", async () => {

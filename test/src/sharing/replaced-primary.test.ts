@@ -53,16 +53,20 @@ describe("while the true primary is off", () => {
   });
 
   test.each(["manual", "automatic"] as const)(
-    "the barred one gets no call for ten minutes, with %s failover",
+    "the barred one gets no call in an hour, with %s failover",
     async (failover) => {
-      const { p, b, warm, traffic, callsOnBarred } = await withBarredPrimary(2, {
+      const { p, b, warm, traffic, writeOnce, callsOnBarred } = await withBarredPrimary(2, {
         recovery: { failover },
       });
       b.stop();
-      await traffic(595, warm);
+      await traffic(60, warm);
+      await p.clock.advance(3_600_000);
+      await traffic(60, warm);
+      await writeOnce();
       expect(callsOnBarred()).toEqual([]);
-      await traffic(15, warm);
-      expect((await p.write(warm)).by).toBe("a");
+      b.resume();
+      await traffic(60, warm);
+      expect((await p.write(warm)).by).toBe("b");
     },
   );
 
@@ -71,8 +75,20 @@ describe("while the true primary is off", () => {
     b.stop();
     for (const db of [create(), warm, warm, warm, create(), create({ buffer: {} })]) {
       await expect(p.clock.runUntil(db.query(READ))).rejects.toThrow(
-        '`npx holdfast failover a --from b` or call db.failover("b", "a")',
+        '`npx holdfast failover a --from b`',
       );
+    }
+  });
+
+  test("errors and statistics name a current replica before the barred one", async () => {
+    const { p, b, warm, create, traffic } = await withBarredPrimary(3);
+    b.stop();
+    await traffic(3, warm);
+    for (const db of [warm, create()]) {
+      await expect(p.clock.runUntil(db.query(READ))).rejects.toThrow(
+        /Bring b back.*failover c --from b.*last resort.*failover a --from b/,
+      );
+      expect(db.stats().replacedPrimary).toEqual({ id: "a", by: "b", replica: "c" });
     }
   });
 
@@ -107,7 +123,7 @@ describe("while the true primary is off", () => {
     await expect(p.clock.runUntil(warm.failback())).rejects.toMatchObject({ code: "FAILOVER" });
   });
 
-  test("a server that an operator has replaced waits too, although its timeline is newer", async () => {
+  test("a server that an operator has replaced stays barred too, although its timeline is newer", async () => {
     const { p, a, b, warm, traffic } = await withBarredPrimary();
     await p.clock.runUntil(warm.failover("b", "a"));
     await traffic(2, warm);
@@ -150,64 +166,48 @@ describe("while the true primary is off", () => {
   });
 });
 
-describe("when the true primary returns to a stand-in", () => {
+describe("a stored record of a replaced primary that stands in for its successor", () => {
+  /** As e701310a wrote it, with `a`'s count of transactions before it got calls. */
   async function withStandIn() {
     const f = await withBarredPrimary();
+    await f.p.clock.runUntil(f.warm.close());
     f.b.stop();
-    await f.read(f.warm);
     await f.p.clock.advance(600_000);
-    expect([await f.read(), await f.read(f.warm)]).toEqual(["a", "a"]);
-    await f.p.clock.advance(20_000);
-    f.store.cluster = decodeCluster(encodeCluster(f.store.cluster))!;
+    const at = Math.floor(f.p.clock.now());
+    const decided = (reason: string, generation: number) => ({
+      decision: { reason, system: "1", generation, at, number: at },
+    });
+    const [a, b] = f.store.cluster.endpoints;
+    const baseline = { transactions: f.a.node.report().transactions, rows: "1x2y3z" };
+    const endpoints = [{ ...a, ...decided("alone", 1), baseline }, {
+      ...b,
+      ...decided("abandoned", 2),
+    }];
+    f.store.cluster = decodeCluster(encodeCluster({ ...f.store.cluster, endpoints } as never))!;
+    await f.p.clock.advance(1_000);
     return f;
   }
 
-  test.each(["new", "warm"])(
-    "that has only served reads, a %s client gives it the role back",
-    async (kind) => {
-      const { p, b, warm, read, writeOnce, record } = await withStandIn();
-      if (kind === "new") await p.clock.runUntil(warm.close());
-      b.resume();
-      await p.clock.advance(6_000);
-      expect((await (kind === "new" ? writeOnce() : p.write(warm))).by).toBe("b");
-      await p.clock.advance(1_000);
-      expect(await read()).toBe("b");
-      expect(record()).toEqual(["replaced", "promoted"]);
-    },
-  );
+  test("holds while the successor is away", async () => {
+    const { writeOnce } = await withStandIn();
+    expect((await writeOnce()).by).toBe("a");
+  });
 
-  test("the store has recorded both changes, and the event has advised to start it", async () => {
-    const { p, b, warm, store } = await withStandIn();
-    expect(p.of("history").at(-1)?.because).toContain('start "b"');
+  test("gives the role back if the stand-in has only served reads", async () => {
+    const { p, b, read, writeOnce, record } = await withStandIn();
+    expect(await read()).toBe("a");
     b.resume();
     await p.clock.advance(6_000);
-    await p.write(warm);
-    await p.clock.advance(1_000);
-    const changes = store.cluster.changes?.filter(({ change }) => change === "primary");
-    expect(changes?.map(({ because }) => because)).toEqual([
-      "it took the role back",
-      "no other primary answered",
-      "it was promoted",
-    ]);
+    expect((await writeOnce()).by).toBe("b");
+    expect(record()).toEqual(["replaced", "promoted"]);
   });
 
-  test("maintenance does not count as a write", async () => {
-    const { p, a, b, warm, writeOnce } = await withStandIn();
-    a.housekeep();
-    b.resume();
-    await p.clock.advance(20_000);
-    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual(["b", "b"]);
-  });
-
-  test("that has taken a write, an operator has to decide", async () => {
-    const { p, b, warm, writeOnce } = await withStandIn();
+  test("leaves the choice to an operator if the stand-in has taken a write", async () => {
+    const { p, b, writeOnce } = await withStandIn();
     expect((await writeOnce()).by).toBe("a");
     b.resume();
     await p.clock.advance(40_000);
-    expect([(await writeOnce()).by, (await p.write(warm)).by]).toEqual([
-      "UNAVAILABLE",
-      "UNAVAILABLE",
-    ]);
+    expect((await writeOnce()).by).toBe("UNAVAILABLE");
   });
 });
 

@@ -130,25 +130,23 @@ describe("an old primary that comes back", () => {
     expect(writesOn(a)).toBe(0);
   });
 
-  test("becomes the primary when its successor has been down for ten minutes, until the successor returns", async () => {
-    const { p, b, db } = await returned();
+  test("gets no writes however long its successor is down", async () => {
+    const { p, a, b, db } = await returned();
     await p.write(db, 1_000);
-    await p.clock.advance(600_000);
-    expect((await p.write(db, 12_000)).by).toBe("a");
-    expect(db.stats().epoch).toBe(1);
-    expect(p.of("history").at(-1)).toMatchObject({ change: "olderTimeline", from: "b" });
-    await p.clock.advance(30_000);
-    expect(db.stats().primary).toBe("a");
+    await p.clock.advance(3_600_000);
+    await p.write(db);
+    expect(writesOn(a)).toBe(0);
     b.revive();
-    await p.clock.advance(30_000);
-    expect(rolesOf(db)).toEqual(["outdated", "primary"]);
+    await p.clock.advance(60_000);
+    expect((await p.write(db)).by).toBe("b");
   });
 
-  test("becomes the primary in the shared state, and for a process that starts later", async () => {
+  test("becomes the primary by a command, also for a process that starts later", async () => {
     const { p, db, open } = await returned(({ clock }) => ({ store: new StagedStore(clock) }));
     await p.write(db, 1_000);
-    await p.clock.advance(600_000);
-    expect((await p.write(db, 12_000)).by).toBe("a");
+    await p.clock.runUntil(db.failover("b", "a"));
+    expect((await p.write(db, 1_000)).by).toBe("a");
+    expect(p.of("history").at(-1)).toMatchObject({ change: "olderTimeline", from: "b" });
     await p.clock.advance(40_000);
     expect((await p.write(await open(), 1_000)).by).toBe("a");
   });

@@ -157,7 +157,6 @@ export class Server {
       checkpointPosition: this.#checkpointPosition,
       followers: this.#archivers + this.#all.filter((one) => one.#source === this).length,
       ...(isCounted && { hasWritten: this.#changedRows > 0 }),
-      changedRows: this.#changedRows,
       ...(this.#readOnlyAt !== undefined &&
         { refusesWrites: true, readOnlyMs: this.#now - this.#readOnlyAt }),
     };

@@ -75,15 +75,33 @@ describe.each(CASES)(
         },
       );
 
-      test("when the first cluster takes writes again, old and new clients use it", async () => {
-        const { p, blue, create, fence } = pair({ system: "2" });
+      async function afterCutover() {
+        const stage = pair({ system: "2" });
+        const { p, blue, create, fence } = stage;
         const running = create();
         await p.write(running);
         fence(blue, 60_000);
         expect((await p.write(running)).by).toBe("green");
+        return { ...stage, running };
+      }
+
+      test("the first cluster does not get the role back by taking writes again", async () => {
+        const { p, create, fence, running } = await afterCutover();
         fence();
+        await p.clock.advance(60_000);
+        // Only a store tells a new client of the cutover.
+        for (const db of hasStore ? [create(), running] : [running]) {
+          expect((await p.write(db)).by).toBe("green");
+        }
+      });
+
+      test.each(["a cutover", "a command"])("it gets the role back by %s", async (way) => {
+        const { p, green, create, fence, running } = await afterCutover();
         await p.clock.advance(5_100);
-        for (const db of [create(), running]) expect((await p.write(db)).by).toBe("blue");
+        fence(way === "a cutover" ? green : undefined, 60_000);
+        if (way === "a command") await p.clock.runUntil(running.failover("green", "blue"));
+        await p.clock.advance(5_100);
+        for (const db of [running, create()]) expect((await p.write(db)).by).toBe("blue");
       });
     });
 

@@ -53,7 +53,8 @@ export const statsSchema: z.ZodType = z.looseObject({
   total: z.looseObject({ endpoints: z.int(), available: z.int() }),
   primary: z.string().optional(),
   disputed: z.array(z.string()).optional(),
-  replacedPrimary: z.object({ id: z.string(), by: z.string() }).optional(),
+  replacedPrimary: z.object({ id: z.string(), by: z.string(), replica: z.string().optional() })
+    .optional(),
   alertMessages: z.record(z.string(), z.string()).optional(),
   epoch: z.number(),
   sharing: sharingSchema.extend({ changes: z.array(changeSchema).optional() }).optional(),

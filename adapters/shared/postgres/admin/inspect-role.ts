@@ -319,7 +319,6 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       ...identity,
       ...readOnlyMode(reported),
       ...(hasCrashed ? {} : ownWrites(reported)),
-      ...numericField("changedRows", reported.changedRows),
       ...numericField("startedAt", Number(identity.server) * 1_000),
       ...(typeof reported.subscribes === "boolean" ? { isSubscriber: reported.subscribes } : {}),
       ...numbers(reported, ["generation", "followers", "position", "checkpointPosition"]),

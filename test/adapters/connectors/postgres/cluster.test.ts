@@ -94,7 +94,6 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       role: "primary",
       isSubscriber: false,
       hasWritten: true,
-      changedRows: expect.any(Number),
       database: { id: expect.any(String), name: "postgres" },
       startedAt: Number(head.server) * 1_000,
       checkpointPosition: expect.any(Number),

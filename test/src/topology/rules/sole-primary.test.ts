@@ -27,7 +27,7 @@ test.each([
       "c",
       replica(2, ofReplica),
     ]);
-    const b = primary(1, 30, { followers });
+    const b = primary(2, 30, { followers });
     expect(secondsUntilFollowed(start, { a: "silence", b, c: replica(2, ofReplica, false) })).toBe(
       seconds,
     );

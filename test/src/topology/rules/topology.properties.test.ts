@@ -179,13 +179,13 @@ test("only a role check or an operator command makes an endpoint the primary", a
   );
 });
 
-test("with 'refuse', an endpoint whose generation is below the epoch gets no traffic", async () => {
+test("with 'refuse', an endpoint whose generation is below the epoch gets no traffic without a command", async () => {
   await fc.assert(
     fc.property(anyHistory, (history) => {
       everyStep(history, (before, event, after) => {
         if (event.type !== "reported" || event.report.generation === undefined) return;
         if (event.report.role !== "primary" || event.report.generation >= before.epoch) return;
-        if (before.generations !== true) return;
+        if (before.generations !== true || before.assignment?.to === event.id) return;
         const claimant = after.members.find((m) => m.endpoint.id === event.id);
         if (claimant === undefined) return;
         expect(claimant.role).toBe("outdated");

@@ -1,6 +1,6 @@
 /** What can happen to a server, when, and how often. */
 
-import { BAR_MS, type Cluster } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import type { Server, State } from "./server.ts";
 
 interface Action {
@@ -55,7 +55,7 @@ function fault(state: State): Action {
   };
 }
 
-/** Whether a primary that this server has replaced is running. */
+/** Whether a primary that lacks this server's writes is running. */
 const hasBarredRival = (server: Server, cluster: Cluster): boolean =>
   cluster.servers.some((one) => one.isUp && cluster.barredFor(one) === server);
 
@@ -83,7 +83,7 @@ export const ACTIONS: Readonly<Record<ActionName, Action>> = {
   stayAway: {
     weight: (server, cluster) => when(!server.isUp && hasBarredRival(server, cluster), 8),
     run() {},
-    durationMs: BAR_MS,
+    durationMs: 600_000,
   },
   resume: { weight: ({ isUp }) => when(!isUp, 20), run: (server) => server.resume() },
   promote: {

@@ -1,10 +1,10 @@
-/** The servers of one history, and which of them a failover has replaced. */
+/** The servers of one history, and which of them were replaced or passed over. */
 
 import { type Data, forked, Server } from "./server.ts";
 
 const DAY_MS = 86_400_000;
-/** How long a replaced primary stays barred while its successor is absent. */
-export const BAR_MS = 600_000;
+/** A client that writes asks the other servers every 5 s, and tells its store. */
+const NOTICED_MS = 8_000;
 
 interface Failover {
   readonly old: Server;
@@ -15,6 +15,16 @@ interface Failover {
   writtenAt: number | undefined;
 }
 
+/** A server runs as a primary while another one takes the application's writes. */
+interface Passing {
+  readonly passed: Server;
+  readonly primary: Server;
+  readonly since: number;
+  seenAt: number;
+  /** When the primary took a write that the clients know the other server to lack. */
+  writtenAt: number | undefined;
+}
+
 export class Cluster {
   readonly servers: readonly Server[];
   /** The server of the application's last write. */
@@ -22,6 +32,7 @@ export class Cluster {
   readonly #backup: Data;
   readonly #now: () => number;
   #failovers: Failover[] = [];
+  #passings: Passing[] = [];
   #systems = 1;
 
   constructor(count: number, now: () => number) {
@@ -64,15 +75,41 @@ export class Cluster {
   }
 
   /**
-   * The successor for whose sake a client with a store must not use the server, if it knows what happened up to
+   * The primary for whose sake a client with a store must not use the server, if it knows what happened up to
    * `knownAt`. An operator's command ends that, and so does a new data directory for either server: the successor then
    * answers as a replica or as a backup, or the old server can be promoted anew.
    */
   barredFor(server: Server | undefined, knownAt: number = this.#now()): Server | undefined {
-    return this.#failovers.find(({ old, promoted, writtenAt = Infinity }) =>
-      old === server && writtenAt <= knownAt &&
-      (promoted.isUp || this.#now() - promoted.lostAt < BAR_MS)
-    )?.promoted;
+    return this.#failovers.find(({ old, writtenAt = Infinity }) =>
+      old === server && writtenAt <= knownAt
+    )?.promoted ?? this.#passedOverFor(server, knownAt);
+  }
+
+  /** The primary that took a write while the server ran beside it, unless a replica follows that server. */
+  #passedOverFor(server: Server | undefined, knownAt: number): Server | undefined {
+    if (this.servers.some(({ sender }) => sender !== undefined && sender === server)) return;
+    return this.#passings.find(({ passed, writtenAt = Infinity }) =>
+      passed === server && writtenAt <= knownAt
+    )?.primary;
+  }
+
+  /** A write shows what the other primaries lack, once the clients have had the time to ask them. */
+  #notePassings(primary: Server): void {
+    const now = this.#now();
+    this.#passings = this.#passings.filter((one) =>
+      one.passed !== primary &&
+      (one.writtenAt !== undefined || (one.passed.isUp && now - one.seenAt < NOTICED_MS))
+    );
+    for (const passed of this.servers) {
+      if (passed === primary || !passed.isUp || !passed.isPrimary) continue;
+      const known = this.#passings.find((one) => one.passed === passed && one.primary === primary);
+      if (known === undefined) {
+        this.#passings.push({ passed, primary, since: now, seenAt: now, writtenAt: undefined });
+        continue;
+      }
+      known.seenAt = now;
+      if (now - known.since >= NOTICED_MS) known.writtenAt ??= now;
+    }
   }
 
   /** The primary from which an operator can take the role for this server. */
@@ -87,6 +124,7 @@ export class Cluster {
     this.lastWritten = server;
     // An old primary that was rightly written to is the primary again.
     if (this.barredFor(server) === undefined) this.#reinstate(server);
+    this.#notePassings(server);
     for (const one of this.#failovers) if (one.promoted === server) one.writtenAt ??= this.#now();
     this.replicate();
   }
@@ -119,6 +157,7 @@ export class Cluster {
   /** It no longer counts as an old primary. */
   #reinstate(server: Server): void {
     this.#failovers = this.#failovers.filter(({ old }) => old !== server);
+    this.#passings = this.#passings.filter(({ passed }) => passed !== server);
   }
 
   /** `pg_rewind`, or a new base backup. */
@@ -144,6 +183,9 @@ export class Cluster {
   #replace(server: Server, data: Data, upstream?: Server): void {
     this.#failovers = this.#failovers.filter((one) =>
       one.old !== server && one.promoted !== server
+    );
+    this.#passings = this.#passings.filter((one) =>
+      one.passed !== server && one.primary !== server
     );
     server.replace(data, upstream);
   }

@@ -1,6 +1,6 @@
 /**
  * A new client on a store does what a warm one does, during short faults and after each step of a random history.
- * Neither uses a primary that is barred as replaced.
+ * Neither uses a server that was replaced or passed over, and is known to lack an acknowledged write.
  *
  * - `HOLDFAST_HISTORY=<a seed, or the text that a failure prints>` replays one history, with every client's events.
  * - `HOLDFAST_SURVEY=100` plays so many seeds, from `HOLDFAST_SEED`, and lists their differences by kind.
@@ -37,6 +37,12 @@ const EXAMPLES = {
     "1 object@300 workers 2: crash db1 briefly, promote db2 briefly, rewind db1, crash db2 briefly, promote db1, resume db2",
   "Redis is too distant for a read and a write within the timeout":
     "41 redis@450 processes 2: reject db1, promote db2 briefly, resume db1, crash db2",
+  "the primary reboots beside a promoted copy": "2 redis processes 2: promote db2, reboot db1",
+  "the primary stays away beside a promoted copy":
+    "4 object workers 3: promote db3, stop db1, stayAway db1, resume db1",
+  "the true primary stays away beside the replaced one":
+    "9 redis workers 2: stop db1, promote db2, resume db1, crash db2, stayAway db2, choose db1",
+  "an operator chooses a promoted copy": "5 redis workers 2: promote db2, crash db1, choose db2",
   "KV refuses the first write of a failover": "57 kv workers 3: crash db1, promote db2",
 };
 

@@ -84,18 +84,8 @@ async function playSteps(scene: Scene, steps: readonly Step[], played: Step[]): 
     for (const one of cluster.servers) {
       trace(one.id, one.isUp ? roleOf(one, cluster.servers) : one.state);
     }
-    if (step.action === "stayAway") await checkBarHasEnded(scene);
     for await (const difference of compare(scene, chosen, cookie)) report(difference);
   }
-}
-
-/** No bar leaves the application without a database for good. The comparison then covers the new client. */
-async function checkBarHasEnded({ cluster, clients, report }: Scene): Promise<void> {
-  const [only, other] = cluster.servers.filter(({ isUp, isPrimary }) => isUp && isPrimary);
-  if (only === undefined || other !== undefined || cluster.barredFor(only) !== undefined) return;
-  const { result } = await clients.request("warm", statement(WRITE));
-  if (result === only.id) return;
-  report({ kind: "barred: the only primary gets no writes after ten minutes", detail: result });
 }
 
 /** `cookie` is from before the step. */

@@ -42,7 +42,7 @@ export function askBoth(
   return Promise.all([send("warm"), send("new")]);
 }
 
-/** Reports the call if a server answers it that is barred as replaced. */
+/** Reports the call if a server answers it that is known to lack an acknowledged write. */
 export function checkingBars(
   { cluster, clients, report }: Scene,
   kind: ClientKind,
@@ -57,8 +57,8 @@ export function checkingBars(
       const state = successor.isUp ? "runs" : "is absent";
       report({
         kind:
-          `barred: a ${kind} client's ${name} uses a replaced primary, while the true one ${state}`,
-        detail: `${outcome.result} in ${outcome.elapsedMs} ms, replaced by ${successor.id}`,
+          `barred: a ${kind} client's ${name} uses a server that lacks writes, while the true one ${state}`,
+        detail: `${outcome.result} in ${outcome.elapsedMs} ms, passed over for ${successor.id}`,
       });
     }
     return outcome;

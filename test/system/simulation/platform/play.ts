@@ -3,12 +3,12 @@
  * upgrades, restores, old primaries that come back.
  *
  * Two promises hold at every moment. No process writes to another server than the platform's primary.
- * And once that has been up for the time that the incident allows, every process writes to it.
+ * That includes a server that it has passed over, however long the primary is away.
+ * And once the primary has been up for the time that the incident allows, every process writes to it.
  */
 
 import type { Random } from "../../../../src/ports/runtime.ts";
 import type { PrimaryPolicy } from "../../../../src/topology/rules/primary-contest.ts";
-import { STAND_IN_MS } from "../../../../src/topology/rules/stand-in.ts";
 import { seeded } from "../../../support/virtual.ts";
 import type { Ended } from "../failover/play.ts";
 import { Breach } from "../failover/watch.ts";
@@ -22,8 +22,9 @@ const STEP_MS = 500;
 const WRITES = 10;
 /** Every endpoint has been probed within this time. */
 const ROUND_MS = 12_000;
-/** The longest outage of a primary that is only restarted. */
+/** The longest outage of a primary that is only restarted, or whose machine is. */
 const RESTART_MS = 8_000;
+const REBOOT_MS = 700_000;
 
 export interface PlatformOptions {
   readonly onHistoryChange?: PrimaryPolicy["onHistoryChange"];
@@ -105,13 +106,16 @@ class Run {
     this.#pass(ROUND_MS);
     if (this.#random() < 0.5) {
       cluster.start(old);
-      return this.#restart();
+      return this.#restart(REBOOT_MS);
     }
     cluster.lead.isUp = false;
     this.#pass(between(this.#random, 0, 30_000));
     cluster.start(old);
-    this.#lead(old, "is the old primary, and the only one");
-    this.#expectWrites(STAND_IN_MS + 1_000);
+    this.#pass(between(this.#random, 0, REBOOT_MS));
+    const gone = cluster.lead;
+    this.#lead(old, "is the old primary, and is chosen by an operator");
+    for (const process of this.#processes) process.choose(gone, old);
+    this.#expectWrites(ROUND_MS);
   }
 
   /** The replicas stay as they are, or are upgraded before the primary starts. */
@@ -145,15 +149,17 @@ class Run {
     this.#cluster.start(stray);
     stray.transactions -= 2_000;
     this.#cluster.promote(stray);
-    this.#pass(between(this.#random, 0, 20_000));
-    this.#restart();
+    const besideMs = between(this.#random, 0, 30_000);
+    this.#pass(besideMs);
+    // Only after a round of probes has every process passed it over.
+    this.#restart(besideMs > ROUND_MS ? REBOOT_MS : RESTART_MS);
   }
 
-  #restart(): void {
+  #restart(mostMs: number): void {
     const { lead } = this.#cluster;
     this.#options.tell?.(this.#now, `${lead.id} is restarted`);
     lead.isUp = false;
-    this.#pass(between(this.#random, 0, RESTART_MS));
+    this.#pass(between(this.#random, 0, mostMs));
     this.#cluster.start(lead);
     this.#expectWrites(STEP_MS);
     this.#pass(ROUND_MS);

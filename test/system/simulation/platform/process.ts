@@ -57,6 +57,13 @@ export class Process {
     }
   }
 
+  /** An operator's command, and the probe that follows it. */
+  choose(from: Server, to: Server): void {
+    const event = { type: "assigned", from: from.id, to: to.id } as const;
+    this.#topology = stepTopology(this.#topology, event, ++this.#now, this.#policy);
+    this.#ask(to);
+  }
+
   toString(): string {
     const { epoch, members } = this.#topology;
     return `epoch ${epoch}, ${members.map((m) => `${m.endpoint.id} ${m.role}`).join(", ")}`;
