@@ -155,7 +155,12 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   },
 
   "dashboard/": {
-    imports: ["mod.ts", "src/model/endpoint.ts", "src/model/replaced-primary.ts", "adapters/shared/api-format/"],
+    imports: [
+      "mod.ts",
+      "src/model/endpoint.ts",
+      "src/model/replaced-primary.ts",
+      "adapters/shared/api-format/",
+    ],
     packages: ["preact"],
   },
   // An example uses what a user can. The demo starts the tests' servers.

@@ -55,7 +55,8 @@ export async function changePrimary(
     await requestCheck(scope, to);
     return report;
   };
-  const isSole = !isFailback && isBarred(to.member.role) && await isSolePrimaryOfCluster(scope, from, to);
+  const isSole = !isFailback && isBarred(to.member.role) &&
+    await isSolePrimaryOfCluster(scope, from, to);
   // Replicas can only be pointed at a newer timeline of their own cluster.
   const mayRepoint = isNewer(to, from) && to.member.role !== "foreign";
   if (isSole && !(mayRepoint && canRunClusterPlan(client, from, to))) return await choose();

@@ -167,8 +167,8 @@ export interface RecoveryOptions {
   readonly synchronous?: number;
   /**
    * What happens when the only running primary lacks acknowledged writes, is on an older timeline, or has another
-   * system identifier. `"follow"`: that server gets the calls, with a `history` event and an alert. `"refuse"`: it gets
-   * no calls until an operator acts (`docs/failover.md#which-server-is-the-primary`).
+   * system identifier. `"follow"`: that server gets the calls, with a `history` event and an alert, unless it was
+   * passed over while the primary ran. `"refuse"`: it gets no calls until an operator acts (`docs/failover.md#which-server-is-the-primary`).
    * @default {"follow"}
    */
   readonly onHistoryChange?: "follow" | "refuse";

@@ -79,7 +79,10 @@ function givesRoleBack({ decision }: Rivals, present: Member, returned: Member):
 }
 
 /** The reports do not give the role back to a returned primary that lacks writes of the server which took over. */
-function unlessAbandoned({ older, newer, decision }: Rivals, chosen: Member | undefined): Member | undefined {
+function unlessAbandoned(
+  { older, newer, decision }: Rivals,
+  chosen: Member | undefined,
+): Member | undefined {
   const other = chosen === older ? newer : older;
   if (chosen?.bar?.reason !== "abandoned" || decision?.id !== other.endpoint.id) return chosen;
   if (decision.reason === "commanded") return other;

@@ -75,7 +75,7 @@ describe("while the true primary is off", () => {
     b.stop();
     for (const db of [create(), warm, warm, warm, create(), create({ buffer: {} })]) {
       await expect(p.clock.runUntil(db.query(READ))).rejects.toThrow(
-        '`npx holdfast failover a --from b`',
+        "`npx holdfast failover a --from b`",
       );
     }
   });

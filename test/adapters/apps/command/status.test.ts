@@ -116,6 +116,15 @@ test.each([
   },
 );
 
+test("names the promotion of a current replica before the replaced primary", async () => {
+  const replacedPrimary = { id: "a", by: "b", replica: "c" };
+  const text = statusText({ ...await fullStats(), replacedPrimary }, PIPE);
+  expect(text.match(/npx .*/g)).toEqual([
+    "npx holdfast failover c --from b",
+    "npx holdfast failover a --from b",
+  ]);
+});
+
 test("a primary that a replaced one waits for is unavailable, also while it is only suspect", async () => {
   const stats = {
     ...await fullStats({ health: "suspect" }),
