@@ -12,7 +12,12 @@
  * @module
  */
 
-import { generationOf, type Member, type Topology } from "../../model/topology.ts";
+import {
+  generationOf,
+  type LastPrimary,
+  type Member,
+  type Topology,
+} from "../../model/topology.ts";
 import { findMember, reportOf, transactionsOf, withMembers } from "./members.ts";
 import { HEADER_BYTES, RECENT_MS } from "./primary-contest.ts";
 
@@ -23,6 +28,11 @@ const IDLE_REPORT_MS = 30_000;
 function primaryBeside(topology: Topology, member: Member): Member | undefined {
   const primary = findMember(topology, topology.decision?.id ?? "");
   return primary?.endpoint.id === member.endpoint.id || primary?.draining ? undefined : primary;
+}
+
+/** Its last report in that role. Before a distant store has answered, a client may have met another primary. */
+function lastReportOf({ lastPrimary }: Topology, primary: Member): LastPrimary | undefined {
+  return lastPrimary?.id === primary.endpoint.id ? lastPrimary : undefined;
 }
 
 /** Whether the server must not get the role by itself, because it lacks writes of the primary. */
@@ -53,7 +63,7 @@ export function hasMissedWrites(topology: Topology, copy: Member): boolean {
   if ((primary.load.committedAt ?? -Infinity) >= Math.min(bar.at, claim?.since ?? Infinity)) {
     return true;
   }
-  const last = topology.lastPrimary?.report;
+  const last = lastReportOf(topology, primary)?.report;
   if (!last || !claim || (last.position ?? NaN) - (claim.forkedAt ?? NaN) <= HEADER_BYTES) {
     return false;
   }
@@ -63,7 +73,8 @@ export function hasMissedWrites(topology: Topology, copy: Member): boolean {
 
 /** Whether this client has had the primary's report shortly before it went away, and no other client saw a write. */
 function isKnownToBeComplete(topology: Topology, copy: Member, primary: Member): boolean {
-  const { lastPrimary, vacantSince, seenByOthers } = topology;
+  const { vacantSince, seenByOthers } = topology;
+  const lastPrimary = lastReportOf(topology, primary);
   if (!lastPrimary || !copy.claim || seenByOthers?.lackingWrites?.includes(copy.endpoint.id)) {
     return false;
   }
@@ -77,7 +88,7 @@ function isKnownToBeComplete(topology: Topology, copy: Member, primary: Member):
  */
 function isOldPrimary(topology: Topology, { role, claim }: Member, primary: Member): boolean {
   if (role === "foreign" || !claim || claim.generation >= generationOf(topology)) return false;
-  const ranBeside = (topology.lastPrimary?.at ?? -Infinity) >= claim.since - RECENT_MS;
+  const ranBeside = (lastReportOf(topology, primary)?.at ?? -Infinity) >= claim.since - RECENT_MS;
   return !ranBeside || primary.load.committedAt !== undefined;
 }
 
