@@ -33,6 +33,8 @@ export class Cluster {
   readonly #now: () => number;
   #failovers: Failover[] = [];
   #passings: Passing[] = [];
+  /** The server of a command that the warm client has yet to follow. */
+  #chosen: Server | undefined;
   #systems = 1;
 
   constructor(count: number, now: () => number) {
@@ -96,12 +98,15 @@ export class Cluster {
   /** A write shows what the other primaries lack, once the clients have had the time to ask them. */
   #notePassings(primary: Server): void {
     const now = this.#now();
+    if (primary === this.#chosen) this.#chosen = undefined;
     this.#passings = this.#passings.filter((one) =>
       one.passed !== primary &&
       (one.writtenAt !== undefined || (one.passed.isUp && now - one.seenAt < NOTICED_MS))
     );
     for (const passed of this.servers) {
-      if (passed === primary || !passed.isUp || !passed.isPrimary) continue;
+      if (passed === primary || passed === this.#chosen || !passed.isUp || !passed.isPrimary) {
+        continue;
+      }
       const known = this.#passings.find((one) => one.passed === passed && one.primary === primary);
       if (known === undefined) {
         this.#passings.push({ passed, primary, since: now, seenAt: now, writtenAt: undefined });
@@ -150,6 +155,7 @@ export class Cluster {
   /** An operator's command has given it the role. */
   choose(promoted: Server, old: Server): void {
     this.#reinstate(promoted);
+    this.#chosen = promoted;
     if (old.data.system !== promoted.data.system) return;
     this.#failovers.push({ old, promoted, isCommanded: true, writtenAt: undefined });
   }
