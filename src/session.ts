@@ -191,6 +191,7 @@ export class Session implements AsyncDisposable {
       call = await this.#ready(() => this.#transactionCall(options, TRANSACTION_KEYS));
     }
     startBackgroundTasks(this.#client);
+    if (call.token && work.length === 0) call = { ...call, ignoresTransaction: true };
     const inside = (open: OpenTransaction): Promise<T> =>
       runAwaitingList(work, new Transaction(open, this.#owner), open.connection);
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);

@@ -54,7 +54,7 @@ export class Transaction {
     if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
-      const isQuiet = this.#open.hasSavepoints;
+      const isQuiet = this.#open.isQuiet;
       return deferStatement(this.#owner, start, { isQuiet }) as Promise<Result<R>>;
     }
     const call = readSql(this.#owner, statement, params);
@@ -111,7 +111,7 @@ export class Transaction {
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
-    const isQuiet = this.#open.hasSavepoints;
+    const isQuiet = this.#open.isQuiet;
     return deferStatement(this.#owner, () => this.query<R>(fragment), { isQuiet }, fragment);
   }
 
@@ -122,10 +122,14 @@ export class Transaction {
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof Transaction)) refuseDetached();
     const { client, connection } = this.#open;
-    if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
-    return this.#open.savepoint(
-      (scope) => runAwaitingList(work, new Transaction(this.#open, this.#owner, scope), connection),
-      this.#savepoint,
-    );
+    const ended = client.deferredCalls > 0
+      ? deferCall(client, () => this.savepoint(work))
+      : this.#open.savepoint(
+        (scope) =>
+          runAwaitingList(work, new Transaction(this.#open, this.#owner, scope), connection),
+        this.#savepoint,
+      );
+    if (this.#open.isReplay) ended.catch(() => {});
+    return ended;
   }
 }

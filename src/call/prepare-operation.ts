@@ -89,19 +89,24 @@ export interface Call {
 }
 
 /** A statement on a pinned connection. */
-export type InsideCall = Pick<
-  Call,
-  | "text"
-  | "plan"
-  | "params"
-  | "transfer"
-  | "signal"
-  | "options"
-  | "settings"
-  | "isScript"
-  | "native"
-  | "isSecondCopy"
->;
+export type InsideCall =
+  & Pick<
+    Call,
+    | "text"
+    | "plan"
+    | "params"
+    | "transfer"
+    | "signal"
+    | "options"
+    | "settings"
+    | "isScript"
+    | "native"
+    | "isSecondCopy"
+  >
+  & {
+    /** holdfast's own read of the catalog, in the caller's transaction. */
+    readonly isLookup?: boolean;
+  };
 
 /** Throws a `ClosedError`, `AbortedError`, `UsageError` or `ParameterError`; nothing was sent then. */
 export function prepareOperation(scope: CallScope, call: Call): Operation {

@@ -5,7 +5,7 @@
  */
 
 import { TO_THE_DEADLINE } from "../exactly-once/kept-result.ts";
-import type { TransactionCall } from "../transactions/transaction.ts";
+import type { FunctionCall } from "../exactly-once/idempotent-function.ts";
 import type { BatchCall } from "../transactions/batch.ts";
 import { OptionError } from "../errors.ts";
 import { tokenFor } from "../options/tokens.ts";
@@ -20,7 +20,7 @@ import type { SessionReads } from "./session-reads.ts";
 import type { ClientState } from "../client/client-state.ts";
 
 /** A transaction's call with its token, if it has one. */
-export type MarkedTransaction = TransactionCall & { readonly token: Token | undefined };
+export type MarkedTransaction = FunctionCall & { readonly token: Token | undefined };
 
 /** Normalises checked options. Throws an `OptionError` for an option that the database does not support. */
 export function readTransaction(
@@ -55,6 +55,8 @@ export function readTransaction(
     settings: defaults.settings,
     isolate: defaults.isolate,
     token,
+    request: given.request,
+    onReplay: given.onReplay,
   };
 }
 

@@ -13,16 +13,11 @@ import { type BatchCall, checkBatch, indexed, runBatch, runEach } from "../trans
 import { MAX_STEPS, runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
 import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
-import {
-  commandResult,
-  fingerprintsOf,
-  markedOf,
-  refusesForm,
-  withOwnPosition,
-} from "./idempotent-write.ts";
-import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
+import { commandResult, markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
+import { keepResult, makersIn, notingTexts, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
 import { type GivenStatement } from "./rules/fingerprint-v1.ts";
+import { identityOf } from "./rules/work-identity.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
 import { RAW } from "../pool/send.ts";
@@ -69,16 +64,18 @@ export async function runBatchOnce(
     }
   }
   const makers = makersIn(client.runtime);
+  const options = isDrawn ? call.options : notingTexts(client, call.options);
   const keeping: Keeping<Result[]> = {
     token,
-    fingerprints: token.kind === "chosen" ? fingerprintsOf(client, "batch", texts, call) : [],
+    identity: isDrawn ? undefined : identityOf(client.dialect, "batch", texts, call),
     isDeferred: true,
-    keep: (results) => encode(results.map(keepResult)),
-    revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),
+    keep: (results) => encode(results.map((result) => keepResult(result, options))),
+    revive: (kept, endpoint) =>
+      (decode(kept, makers) as string[]).map((one) => reviveResult(client, one, endpoint, options)),
   };
   // Its caller checks the results in `onResult`.
   call.options?.limit?.store(MAX_OUTCOME_LENGTH);
-  return await runKept(scope, call, keeping, runEach(texts, call));
+  return await runKept(scope, call, keeping, runEach(texts, { ...call, options }));
 }
 
 /** One round trip: the key, the statements, their numbers of rows into the key's row, and COMMIT. */
@@ -96,7 +93,13 @@ function runCounted(
   };
   const text = `update ${client.tokenTexts().table} set outcome = current_setting('${COUNTS}') ` +
     "where id = $1 returning outcome";
-  return runKept(scope, call, { token, fingerprints: [], isDeferred: true, revive }, (open) => {
+  const keeping: Keeping<Result[]> = {
+    token,
+    identity: undefined,
+    isDeferred: true,
+    revive: (counts) => revive(counts),
+  };
+  return runKept(scope, call, keeping, (open) => {
     const results: Result[] = [];
     for (const [index, { marked, params }] of statements.entries()) {
       open.defer({

@@ -10,6 +10,8 @@ import { AmbiguousWriteError, type HoldfastError, isHoldfastError, UsageError } 
 import type { Token, TokenFound } from "../model/token.ts";
 import { deposit, withdraw } from "../call/rules/retry-budget.ts";
 import { Unkeepable } from "./rules/codec.ts";
+import { type Digests, writeDigests } from "./rules/digests-v1.ts";
+import type { WorkIdentity } from "./rules/work-identity.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import { nothingKept, runOnce, tellRerun } from "../transactions/retry-transaction.ts";
 import { beginCall, endCall } from "../call/in-flight.ts";
@@ -30,13 +32,15 @@ import { RAW } from "../pool/send.ts";
 /** What is stored with the key, and how to read it back. */
 export interface Keeping<T> {
   readonly token: Token;
-  /** The fingerprints of the work, as far as it is known beforehand. */
-  readonly fingerprints: readonly string[];
+  /** The work, as far as it is known beforehand. A drawn key has none. */
+  readonly identity: WorkIdentity | undefined;
+  /** What is known of the work once it has run. */
+  readonly digests?: () => Digests;
   /** The work does nothing but defer statements and flush them: the key need not be answered before it begins. */
   readonly isDeferred?: boolean;
   /** Throws an `Unkeepable`. Absent: the work stores its result with the key itself, by a `raw` statement. */
   readonly keep?: (value: T) => string;
-  readonly revive: (outcome: string) => T;
+  readonly revive: (outcome: string, endpoint: string) => T;
 }
 
 /** The result of a transaction. */
@@ -44,6 +48,8 @@ export interface Once<T> {
   readonly value: T;
   /** Where the key was found; `undefined`: the commit was answered. */
   readonly found: TokenFound | undefined;
+  /** A chosen key was found with the very result that this call had sent with an unanswered commit. */
+  readonly isOwn: boolean;
 }
 
 /** The most characters of a result that are stored with a key (our choice). */
@@ -61,10 +67,12 @@ export async function runTransactionOnce<T>(
   const { clock } = client.runtime;
   const deadlineAt = clock.now() + given.timeoutMs;
   const call = { ...given, breaks, deadlineAt, hasIdempotencyKey: true };
-  const { token, fingerprints: [print = ""], keep } = keeping;
+  const { token, identity, keep } = keeping;
   /** The results of the runs whose commit was sent, by the number of the run. */
   const sent = new Map<string, T>();
   let doubted: HoldfastError | undefined;
+  /** What the last run that came so far has stored with a chosen key. */
+  let outcome: string | undefined;
   /**
    * The error that `work` threw. If its outcome is unknown, it is about other work, of which this
    * key says nothing.
@@ -77,8 +85,8 @@ export async function runTransactionOnce<T>(
       let failed: unknown;
       try {
         const value = await runOnce(scope, call, deadlineAt, async (open) => {
-          const params = token.kind === "chosen"
-            ? [token.id, print, null]
+          const params = identity
+            ? [token.id, identity.print, null]
             : [token.id, null, String(run)];
           // The key goes first. A second transaction with the same key then waits here for the end of the first one, and
           // does nothing.
@@ -97,16 +105,18 @@ export async function runTransactionOnce<T>(
             thrownByWork = error;
             throw error;
           }
-          if (token.kind === "chosen" && keep) {
+          if (identity && keep) {
+            outcome = outcomeOf(value, keep) +
+              writeDigests({ ...keeping.digests?.(), work: identity.digest });
             // The result is sent with the COMMIT.
             open.defer({
-              call: { text: client.tokenTexts().keep, params: [outcomeOf(value, keep), token.id] },
+              call: { text: client.tokenTexts().keep, params: [outcome, token.id] },
             });
           }
           sent.set(String(run), value);
           return value;
         });
-        return { value, found: undefined };
+        return { value, found: undefined, isOwn: false };
       } catch (error) {
         failed = error;
       }
@@ -115,7 +125,10 @@ export async function runTransactionOnce<T>(
       const doubt = failed instanceof Taken ? failed.refusal : inDoubt;
       if (doubt) {
         const found = await resolveOutcome(scope, token, call, doubt);
-        if (found !== "absent") return { value: valueOf(keeping, sent, found), found };
+        if (found !== "absent") {
+          const isOwn = doubted !== undefined && found.outcome === outcome;
+          return { value: valueOf(keeping, sent, found), found, isOwn };
+        }
         if (run >= call.attempts) throw unresolved(token, doubted ?? doubt);
         failed = doubt;
       } else if (run >= call.attempts || !nothingKept(failed, call)) throw failed;
@@ -160,7 +173,7 @@ function outcomeOf<T>(value: T, keep: (value: T) => string): string {
     problem = `, and ${error.message}, which cannot be kept: return plain data`;
   }
   throw new UsageError(
-    `What a transaction with an idempotency key returns is kept with the key${problem}. Nothing was committed`,
+    `What a call with an idempotency key returns is kept with the key${problem}. Nothing was committed`,
   );
 }
 
@@ -173,11 +186,11 @@ const COMMITTED_INSIDE =
  * the key.
  */
 function valueOf<T>(
-  { token, fingerprints, keep, revive }: Keeping<T>,
+  { token, identity, keep, revive }: Keeping<T>,
   sent: ReadonlyMap<string, T>,
   found: TokenFound,
 ): T {
-  refuseReusedKey(token, found, fingerprints);
+  refuseReusedKey(token, found, identity);
   const { outcome = "" } = found;
   if (token.kind === "chosen" || keep === undefined) {
     if (found.outcome !== undefined) return parseOutcome(token, found, revive);

@@ -14,13 +14,15 @@
 import { AmbiguousWriteError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
 import type { Token } from "../model/token.ts";
+import type { BoundText } from "../model/transaction.ts";
 import { COUNTED, type Marked, markWith } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
-import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
-import { termsV1 } from "./rules/terms-v1.ts";
+import { writeDigests } from "./rules/digests-v1.ts";
+import type { GivenStatement } from "./rules/fingerprint-v1.ts";
+import { identityOf, type WorkIdentity } from "./rules/work-identity.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import { type Call, timeoutOf } from "../call/prepare-operation.ts";
-import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
+import { keepResult, notingTexts, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
 import { MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
@@ -51,18 +53,18 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
   const { client } = scope;
   const plan = planFor(client.plans, call.text, client.dialect);
   if (!carriesToken(client, plan, call)) return await query<R>(scope, call);
-  const fingerprints = call.token.kind === "chosen"
-    ? fingerprintsOf(client, "statement", [call], call)
-    : [];
+  const identity = call.token.kind === "chosen"
+    ? identityOf(client.dialect, "statement", [call], call)
+    : undefined;
   if (markedOf(client, plan)) {
     try {
-      return await inOneStatement<R>(scope, call, fingerprints, plan);
+      return await inOneStatement<R>(scope, call, identity, plan);
     } catch (error) {
       if (!refusesForm(error)) throw error;
       plan.marked = "never";
     }
   }
-  return await asTransaction<R>(scope, call, fingerprints);
+  return await asTransaction<R>(scope, call, identity);
 }
 
 /** The statement's forms in which the server counts its rows, if it has them. */
@@ -74,17 +76,6 @@ export function markedOf(
     ? markWith(plan.placeholders, tokenTexts().table) ?? "never"
     : "never";
   return plan.marked === "never" ? undefined : plan.marked;
-}
-
-/** The fingerprints of statements with the terms of their call. */
-export function fingerprintsOf(
-  { dialect }: ExactlyOnceClient,
-  kind: "statement" | "batch",
-  statements: readonly GivenStatement[],
-  call: Parameters<typeof termsV1>[0] & Pick<Call, "options">,
-): readonly string[] {
-  const raw = call.options?.raw === true;
-  return fingerprintsV1({ kind, statements: [...statements, ...termsV1(call)], raw, dialect });
 }
 
 /**
@@ -125,16 +116,15 @@ export function refusesForm(error: unknown): error is HoldfastError {
 async function inOneStatement<R>(
   scope: ExactlyOnceScope,
   call: MarkedCall,
-  fingerprints: readonly string[],
+  identity: WorkIdentity | undefined,
   plan: Plan,
 ): Promise<Result<R>> {
-  const { text, shift } = plan.marked as Marked; // `markedOf` has found it
+  const marked = plan.marked as Marked; // `markedOf` has found it
   const { client } = scope;
   const { clock } = client.runtime;
   const { token, signal, settings } = call;
   const startedAt = clock.now();
-  const own = bind(plan.placeholders, call.params);
-  const params = [...own, token.id, fingerprints[0] ?? null];
+  const { text, params } = withKey(marked, bind(plan.placeholders, call.params), token, identity);
   let doubt: HoldfastError | undefined;
   const breaks: Break[] = [];
   const bounds = { deadlineAt: startedAt + timeoutOf(client, call), signal, settings, breaks };
@@ -153,7 +143,7 @@ async function inOneStatement<R>(
         timeoutMs,
       });
     } catch (error) {
-      const told = explainedBeside(client, withOwnPosition(error, shift));
+      const told = explainedBeside(client, withOwnPosition(error, marked.shift));
       if (!isHoldfastError(error) || told instanceof UsageError) throw told;
       if (isInDoubt(error)) doubt = error;
       // Sent before with the same key, the statement may fail on rows that it wrote itself, before
@@ -164,12 +154,16 @@ async function inOneStatement<R>(
       if (!doubt && !mayBeThere) throw told;
       const found = await resolveOutcome(scope, token, bounds, doubt ?? error);
       if (found !== "absent") {
-        refuseReusedKey(token, found, fingerprints);
+        refuseReusedKey(token, found, identity);
         if (found.outcome === undefined) {
           throw withToken(new UsageError("The token is there, and nothing is kept with it"), token);
         }
         return withOwnCommand(plan, {
-          ...parseOutcome(token, found, (kept) => reviveResult<R>(kept, makersIn(client.runtime))),
+          ...parseOutcome(
+            token,
+            found,
+            (kept, endpoint) => reviveResult<R>(client, kept, endpoint, call.options),
+          ),
           attempts: error.attempts,
           elapsedMs: clock.now() - startedAt,
           servedBy: found.endpoint,
@@ -209,6 +203,18 @@ async function inOneStatement<R>(
   }
 }
 
+/** The combined statement with its parameters. */
+function withKey(
+  marked: Marked,
+  own: readonly unknown[],
+  token: Token,
+  identity: WorkIdentity | undefined,
+): BoundText {
+  const params = [...own, token.id, identity?.print ?? null];
+  if (identity?.digest === undefined) return { text: marked.text, params };
+  return { text: marked.withSuffix, params: [...params, writeDigests({ work: identity.digest })] };
+}
+
 /**
  * The number of affected rows that the combined statement returned. The caller's parameters decide whether it is asked for
  * raw, so the connector's `transform` or `types` may have changed it; `undefined` then.
@@ -234,11 +240,12 @@ export function withOwnPosition(error: unknown, shift: number): unknown {
 async function asTransaction<R>(
   scope: ExactlyOnceScope,
   call: MarkedCall,
-  fingerprints: readonly string[],
+  identity: WorkIdentity | undefined,
 ): Promise<Result<R>> {
   const { token, signal } = call;
   const startedAt = scope.client.runtime.clock.now();
   const check = call.options?.limit?.store(MAX_OUTCOME_LENGTH);
+  const options = identity ? notingTexts(scope.client, call.options) : call.options;
   const { value, found } = await runTransactionOnce<Result<R>>(
     scope,
     {
@@ -256,14 +263,14 @@ async function asTransaction<R>(
     },
     {
       token,
-      fingerprints,
+      identity,
       keep: (result) => {
         check?.(result);
-        return keepResult(result);
+        return keepResult(result, options);
       },
-      revive: (text) => reviveResult<R>(text, makersIn(scope.client.runtime)),
+      revive: (text, endpoint) => reviveResult<R>(scope.client, text, endpoint, options),
     },
-    (open) => open.run<R>({ text: call.text, params: call.params, options: call.options }),
+    (open) => open.run<R>({ text: call.text, params: call.params, options }),
   );
   const elapsedMs = scope.client.runtime.clock.now() - startedAt;
   return { ...value, elapsedMs, ...found && { servedBy: found.endpoint, recovered: true } };

@@ -18,8 +18,9 @@ import {
 import type { RawRow, Result } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Token, TokenFound } from "../model/token.ts";
-import { Unkeepable } from "./rules/codec.ts";
+import { Unkeepable, Unparsable } from "./rules/codec.ts";
 import { FORM_V1 } from "./rules/fingerprint-v1.ts";
+import { isSameWork, type WorkIdentity } from "./rules/work-identity.ts";
 import { query } from "../call/query.ts";
 import { explained, isQueryError, isTaken } from "./token-error.ts";
 import { wait } from "../async/wait.ts";
@@ -150,38 +151,47 @@ export function withToken<E extends HoldfastError>(error: E, token: Token): E {
   return Object.assign(error, { token: token.id });
 }
 
-/** Throws if the key belongs to other work. No retry can correct that. */
+/** Throws if the key belongs to other work. No retry can correct that. A drawn key has no `identity`. */
 export function refuseReusedKey(
   token: Token,
   found: TokenFound,
-  fingerprints: readonly string[],
+  identity: WorkIdentity | undefined,
 ): void {
-  if (token.kind === "drawn" || fingerprints.includes(found.print ?? "")) return;
-  const error = found.print !== undefined && !FORM_V1.test(found.print)
-    ? new UnreadableOutcomeError(
-      `Something was committed with this idempotency key by a newer version of holdfast, and this one cannot tell ` +
-        `whether it was the same work: ${UPDATE}. Nothing was run now`,
-      { endpoint: found.endpoint, executed: "unknown" },
-    )
-    : new KeyReusedError(
-      "This idempotency key was used before, for another statement or with other parameters or settings; nothing was run. " +
-        "A key belongs to one piece of work",
-      { endpoint: found.endpoint },
-    );
+  if (identity === undefined || isSameWork(identity, found)) return;
+  if (found.print === undefined || FORM_V1.test(found.print)) {
+    throw keyReused(token, found, "for another statement or with other parameters or settings");
+  }
+  const error = new UnreadableOutcomeError(
+    `Something was committed with this idempotency key by a newer version of holdfast, and this one cannot tell ` +
+      `whether it was the same work: ${UPDATE}. Nothing was run now`,
+    { endpoint: found.endpoint, executed: "unknown" },
+  );
   throw withToken(error, token);
+}
+
+/** The error of a key that was committed for other work. `use` says what differs. */
+export function keyReused(token: Token, { endpoint }: TokenFound, use: string): KeyReusedError {
+  const message =
+    `This idempotency key was used before, ${use}. That work is committed, and nothing was written now. ` +
+    "If this call repeats it, keep the key, because another one would do the work twice: send what the first call " +
+    "sent, or read the result from your tables. If it is a further write, give each write a key of its own, such as " +
+    '"7:order" and "7:invoice"';
+  return withToken(new KeyReusedError(message, { endpoint }), token);
 }
 
 /** The result that is stored with a key. */
 export function parseOutcome<T>(
   token: Token,
   found: TokenFound,
-  revive: (outcome: string) => T,
+  revive: (outcome: string, endpoint: string) => T,
 ): T {
   try {
-    return revive(found.outcome ?? "");
+    return revive(found.outcome ?? "", found.endpoint);
   } catch (error) {
     const why = error instanceof Unkeepable
       ? `was stored by a newer version of holdfast: ${UPDATE}`
+      : error instanceof Unparsable
+      ? "has rows that this client cannot parse: ask with the connector and the type parsers of the first call"
       : "is not as holdfast stored it: check the result in your own tables";
     // No cause: the message of JSON.parse shows some of the text.
     throw withToken(

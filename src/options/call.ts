@@ -123,28 +123,39 @@ export interface TransactionOptions {
    */
   readonly exactlyOnce?: boolean;
   /**
-   * Commits the transaction exactly once across all calls with this key. If the key is already committed, the
-   * transaction is not repeated, and the call returns the first call's result. That result must be plain data, with at
-   * most a million characters as JSON.
+   * Commits the transaction exactly once across all calls with this key. If the key is already committed, the call
+   * returns the first call's result, which has at most a million characters as JSON. A function must return plain data.
+   * It runs again up to its first statement, which is not sent: another text than the first call's is a
+   * `KeyReusedError`.
    */
   readonly idempotencyKey?: string;
+  /**
+   * With `idempotencyKey`: the request that the transaction serves, such as a webhook's body, as a string, bytes or
+   * plain data. The same key with another request is a `KeyReusedError`. Only a hash of it is stored.
+   */
+  readonly request?: unknown;
+  /** With `idempotencyKey`: called, and awaited, before the transaction returns the stored result of an earlier call. */
+  readonly onReplay?: () => unknown;
 }
 
 /** The options of a batch. A batch is retried automatically, because it has no effects outside the database. */
-export type BatchOptions = Omit<TransactionOptions, "attempts"> & StatementOptions & {
-  /**
-   * The batch may be committed twice without harm. It is then retried also if the response to its commit was lost, and
-   * `holdfast/postgres` sends all of it in one round trip.
-   * @default {false}
-   */
-  readonly idempotent?: boolean;
-  /**
-   * Receives each result as it arrives; a retry starts again at index 0. Throwing rolls back the transaction, so the
-   * batch waits for each statement that may return rows before it sends the next. Not called if the whole batch is sent
-   * as one message, or if the results were stored for its idempotency key.
-   */
-  readonly onResult?: (result: Result, index: number) => void;
-};
+export type BatchOptions =
+  & Omit<TransactionOptions, "attempts" | "request" | "onReplay">
+  & StatementOptions
+  & {
+    /**
+     * The batch may be committed twice without harm. It is then retried also if the response to its commit was lost, and
+     * `holdfast/postgres` sends all of it in one round trip.
+     * @default {false}
+     */
+    readonly idempotent?: boolean;
+    /**
+     * Receives each result as it arrives; a retry starts again at index 0. Throwing rolls back the transaction, so the
+     * batch waits for each statement that may return rows before it sends the next. Not called if the whole batch is sent
+     * as one message, or if the results were stored for its idempotency key.
+     */
+    readonly onResult?: (result: Result, index: number) => void;
+  };
 
 /** Defaults of a session for all its calls. */
 export type SessionDefaults = Pick<
@@ -285,9 +296,19 @@ function refuseFlag(inspector: Inspector, name: string, value: unknown): void {
   }
 }
 
+const WITH_KEY = "no value without options.idempotencyKey";
+
 function refuseToken(inspector: Inspector, given: AnyOptions): void {
-  const { exactlyOnce, idempotencyKey } = given;
+  const { exactlyOnce, idempotencyKey, request, onReplay } = given;
   refuseFlag(inspector, "exactlyOnce", exactlyOnce);
+  if (onReplay !== undefined && typeof onReplay !== "function") {
+    inspector.refuse("options.onReplay", onReplay, "a function");
+  }
+  // An optional header gives `idempotencyKey: undefined`, and such a call runs without a key.
+  if (!("idempotencyKey" in given)) {
+    if (request !== undefined) inspector.add("options.request", "a request", WITH_KEY);
+    if (onReplay !== undefined) inspector.add("options.onReplay", "a function", WITH_KEY);
+  }
   if (idempotencyKey === undefined) return;
   const isKey = typeof idempotencyKey === "string" && TOKEN_FORM.test(idempotencyKey) &&
     !idempotencyKey.startsWith(DRAWN);

@@ -14,6 +14,7 @@ import type {
   ReplicationPosition,
 } from "../model/replication-position.ts";
 import type { Answer, MayDecode, Row, RowMode, ValueFormat } from "../model/result.ts";
+import type { RowTexts, StoredRows } from "../model/row-texts.ts";
 import type { Dialect, Safety } from "../model/statement.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { RoleReport } from "../model/role-report.ts";
@@ -124,6 +125,8 @@ export interface RunOptions {
   readonly limit?: ResultLimit | undefined;
   /** @internal In place of `limit.values`, for a statement without a limit. */
   readonly values?: ValueFormat | undefined;
+  /** @internal A connector with `parseRows` adds each row that it has parsed. Never with `raw`. */
+  readonly rowTexts?: Map<unknown, RowTexts> | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
   readonly clearsSession?: boolean | undefined;
   /** @internal On all steps of `runSteps`, with `isOneOff`: no other client gets the session unless all succeed (`Connection.holdsSession`). */
@@ -470,6 +473,8 @@ export interface Connector {
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
   readonly types?: object | undefined;
+  /** @internal Makes the rows again whose `RunOptions.rowTexts` were stored. Throws what a parser throws. */
+  readonly parseRows?: ((stored: StoredRows, options: DriverOptions) => Row[]) | undefined;
   /** @internal Its options that shape values. Absent: they are unknown. */
   readonly valueOptions?: (() => ValueOptionsByName) | undefined;
   /** @internal The options that it was given, and that have no effect. */

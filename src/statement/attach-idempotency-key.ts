@@ -15,6 +15,8 @@ import { isWriteVerb } from "./keywords.ts";
 export interface Marked {
   /** The text has two more parameters than the statement: the token, and the statement's fingerprint. */
   readonly text: string;
+  /** With a third parameter: white space that is stored after the number of rows. */
+  readonly withSuffix: string;
   /** For a batch: the statement with its own parameters, which appends its number of affected rows to `COUNTS`. */
   readonly counting: string;
   /** How far the statement's own text was shifted. Positions that the database reports are off by this number. */
@@ -43,10 +45,14 @@ export function markWith(plan: PlaceholderPlan, table: string): Marked | undefin
   if (!first || !last || !isMarkable(own)) return undefined;
   const before = `with ${WORK} as (`;
   const work = `${before}${text.slice(first.start, last.end)}\nreturning 1)`;
+  const insert = `${work} insert into ${table} (id, print, outcome) ` +
+    `select $${expected + 1}::text, $${expected + 2}::text, count(*)::text`;
+  // Not `text`, for which the application may have a serializer.
+  const suffix = `$${expected + 3}::varchar`;
   return {
-    text: `${work} insert into ${table} (id, print, outcome) ` +
-      `select $${expected + 1}::text, $${expected + 2}::text, count(*)::text from ${WORK} ` +
-      "returning outcome || ' rows' as outcome",
+    text: `${insert} from ${WORK} returning outcome || ' rows' as outcome`,
+    withSuffix: `${insert} || ${suffix} from ${WORK} ` +
+      `returning rtrim(outcome, ${suffix}) || ' rows' as outcome`,
     counting: `${work} select from ${WORK} having set_config('${COUNTS}', ` +
       `concat(current_setting('${COUNTS}', true), ' ', count(*)), true) is null`,
     shift: before.length - first.start,
@@ -63,7 +69,7 @@ const WORK = "holdfast_work";
 
 /** The most parameters that postgres.js sends. The protocol allows two more. */
 const MOST_PARAMS = 65_533;
-const OWN_PARAMS = 2;
+const OWN_PARAMS = 3;
 
 /**
  * Whether the statement can be wrapped. A surplus closing parenthesis would end the wrapper, and the text after

@@ -41,6 +41,10 @@ const LISTENS = /^\s*listen\b/i;
 export class OpenTransaction {
   readonly client: SessionClient;
   readonly connection: TransactionConnection;
+  /** Sees each statement of the caller's function. If it returns an answer, the statement is not sent. */
+  intercept: ((call: InsideCall) => Promise<never> | undefined) | undefined;
+  /** Its idempotency key is committed already, and the function is stopped by an error of its first statement. */
+  isReplay = false;
   #savepoints: Savepoints | undefined;
   /** Whether a statement may have taken a lock of the session. */
   #hasLocked = false;
@@ -56,9 +60,9 @@ export class OpenTransaction {
     connection.otherSettings = settingsGuard(this.client, connection.terms.settings);
   }
 
-  /** With savepoints, the error of a statement that nobody awaits is no unhandled rejection. */
-  get hasSavepoints(): boolean {
-    return this.#savepoints !== undefined;
+  /** With savepoints, and in a replay, the error of a statement that nobody awaits is no unhandled rejection. */
+  get isQuiet(): boolean {
+    return this.#savepoints !== undefined || this.isReplay;
   }
 
   /**
@@ -69,6 +73,8 @@ export class OpenTransaction {
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
     const refusal = this.connection.refusal();
     if (refusal) return Promise.reject(refusal);
+    const answer = this.intercept?.(call);
+    if (answer) return answer;
     if (!this.#savepoints) return forCaller(this.#gather(call)) as Promise<Result<R>>;
     const { intent, callsUnknown } = this.connection.planOf(call).classification;
     return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {

@@ -35,6 +35,7 @@ import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, type NeonTarget, OPTION_TYPES, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
+import { parseStoredRows } from "./values.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
 export type { ClientOptions };
@@ -120,6 +121,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     places: true,
     appliesSettings: true,
     types: target.types,
+    parseRows: (stored, options) => parseStoredRows(target.types, stored, options),
     valueOptions: target.valueOptions,
     batches: true,
     hasPortals: true,

@@ -5,6 +5,7 @@
  */
 
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
+import type { StoredRows } from "../../../src/model/row-texts.ts";
 import { keptRows } from "../../shared/fetch/limited-response.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
@@ -31,14 +32,24 @@ export function withValues(
   return answerOf({ rows, fields, tag, warning });
 }
 
-export function rowReader(
+/** Decodes rows that were stored with an idempotency key. */
+export function parseStoredRows(
+  types: PgTypes | undefined,
+  { fields, texts }: StoredRows,
+  options: DriverOptions,
+): Row[] {
+  const decode = rowDecoder(fields, types, options);
+  return texts.map((ofRow) => decode(ofRow, false));
+}
+
+function rowDecoder(
   fields: readonly Field[],
   types: PgTypes | undefined,
   options: DriverOptions,
-): RowReader {
-  const { raw, limit } = options;
+): (texts: RawRow, isLazy: boolean) => Row {
+  const { raw, limit, rowTexts } = options;
   let parsers: readonly (((text: string) => unknown) | undefined)[] | undefined;
-  const decode = (texts: RawRow, isLazy: boolean): Row => {
+  return (texts, isLazy) => {
     if (raw === true) return texts as unknown as Row;
     parsers ??= fields.map(({ type }) =>
       types === undefined ? PG_PARSERS[type] : types.getTypeParser(type, "text")
@@ -50,9 +61,19 @@ export function rowReader(
       if (text === null || parse === undefined) setColumn(row, name, text);
       else setColumn(row, name, isLazy ? parseLazily(text, type, parse) : parse(text));
     }
-    return limit?.values?.correct?.(row, fields, (at) => texts[at]) ?? row;
+    const made = limit?.values?.correct?.(row, fields, (at) => texts[at]) ?? row;
+    if (!isLazy) rowTexts?.set(made, { texts });
+    return made;
   };
-  const filter = limit?.open(fields);
+}
+
+export function rowReader(
+  fields: readonly Field[],
+  types: PgTypes | undefined,
+  options: DriverOptions,
+): RowReader {
+  const decode = rowDecoder(fields, types, options);
+  const filter = options.limit?.open(fields);
   return (texts) => {
     try {
       return filter === undefined

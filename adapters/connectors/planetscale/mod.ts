@@ -39,6 +39,7 @@ import { Inspector, kindOf } from "../../../src/ports/inspector.ts";
 import { valueOption } from "../../../src/ports/value-options.ts";
 import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
+import { parseStoredRows } from "./reply.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
@@ -136,6 +137,7 @@ function connectorTo(
     ...prerenderGate(),
     mayNeedCaller: target.fetch !== undefined,
     transactions: true,
+    parseRows: (stored, options) => parseStoredRows(target.cast, stored, options),
     valueOptions: () => ({
       cast: valueOption(target.cast ?? castValue),
       format: valueOption(target.format),

@@ -5,6 +5,7 @@
  */
 
 import type { Answer, Field, Row } from "../../../src/model/result.ts";
+import type { StoredRows } from "../../../src/model/row-texts.ts";
 import { keptRows } from "../../shared/fetch/limited-response.ts";
 import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 import {
@@ -128,6 +129,16 @@ export function undecodedAnswerOf(result: unknown): Answer {
   return { ...answerOf(rest, undefined), rows: list(rows).filter(isObject) };
 }
 
+/** Decodes rows that were stored with an idempotency key. Their format is the API's list of fields. */
+export function parseStoredRows(
+  cast: PlanetscaleCast | undefined,
+  { texts, format }: StoredRows,
+  options: DriverOptions,
+): Row[] {
+  const decode = rowDecoder(list(format).map(fieldOf), cast, options);
+  return texts.map((values) => decode(values, false));
+}
+
 function toResultField(field: PlanetscaleField): Field {
   const { name, type = "NULL" } = field;
   const number = numberOf(type);
@@ -164,6 +175,7 @@ function rowDecoder(
       const read = isLazy && field?.type === "JSON" ? unreadDocument : readers[column];
       setColumn(row, field?.name ?? "", value === null ? nulls[column] : read?.(value));
     }
+    if (!isLazy) options.rowTexts?.set(row, { texts: values, format: () => fields });
     return row;
   };
 }

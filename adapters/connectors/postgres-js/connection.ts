@@ -305,11 +305,12 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       simple: !prepare && params.length === 0,
     };
     let answer: Answer;
+    let unknownArray: number | undefined;
     this.#warning = undefined;
     try {
       const result = await this.#send((sql) => {
         const query = sql.unsafe(mustBeFresh ? uncacheable(text) : text, parameters, queryOptions);
-        const rows = raw ? query.raw() : query.values();
+        const rows = raw || this.#values.notesTexts ? query.raw() : query.values();
         return limit === undefined ? rows : rows.forEach((values: unknown, ofResult: unknown) => {
           try {
             if (this.usable) {
@@ -321,6 +322,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
         });
       });
       answer = this.#values.answer(result, this.#warning);
+      unknownArray = this.#values.unknownArrayIn(result);
     } catch (error) {
       const failure = this.#values.encodeFailure ?? this.#failureOf(error);
       if (failure.connection === "broken") this.#fail(failure);
@@ -334,6 +336,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       return await this.#run(text, params, options);
     }
     await this.#updateState(text, answer);
+    if (unknownArray !== undefined) await this.#lookUp(unknownArray);
     return answer;
   }
 

@@ -30,7 +30,9 @@ import {
   type PostgresJsTarget,
 } from "./instance.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
-import { MAX_PARAMS } from "./values.ts";
+import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
+import type { CustomType } from "../../shared/postgres/types/type-map.ts";
+import { MAX_PARAMS, transformOf } from "./values.ts";
 import { mayPrerender } from "../../shared/runtimes/prerender.ts";
 import { pause } from "../../shared/web/wait.ts";
 
@@ -45,6 +47,13 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     places: true,
     appliesSettings: true,
     types: target.options.types,
+    parseRows: (stored, options) => {
+      const { timestamp } = target.options;
+      // `TypeMap` accepts type definitions with missing members.
+      const types = target.options.types as Record<string, CustomType> | undefined;
+      const transform = transformOf(target.options);
+      return parseStoredRows({ types, timestamp, transform }, stored, options);
+    },
     // The URL's query may have further settings.
     valueOptions: () =>
       valueOptionsOf(

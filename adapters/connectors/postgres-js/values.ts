@@ -35,6 +35,8 @@ import { type ResultLimit, type RowFilter, UnreadValue } from "../../../src/mode
 import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
+import { formatOf } from "../../shared/postgres/types/stored-rows.ts";
+import type { Transform, TransformColumn } from "../../shared/postgres/types/transform.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
@@ -43,10 +45,24 @@ export const MAX_PARAMS = 65_533;
 /** The result of one statement, with rows as arrays. */
 export interface PostgresJsResult extends ReadonlyArray<readonly unknown[]> {
   readonly statement?: Pick<PostgresJsResult, "columns"> | null;
-  readonly columns?: readonly { readonly name: string; readonly type: number }[] | null;
+  readonly columns?: readonly Column[] | null;
   readonly command?: string | null;
   readonly count?: number | null;
   readonly state?: { readonly pid?: number } | null;
+}
+
+interface Column extends TransformColumn {
+  /** With `array`, it takes the text without its first brace. */
+  readonly parser?: ((text: string) => unknown) & { readonly array?: boolean } | null | undefined;
+}
+
+/** The functions of the option `transform` that change values and rows. */
+export function transformOf(
+  { transform = {} }: PostgresJsOptions,
+): Pick<Transform, "value" | "row"> {
+  const [value, row] = [transform.value, transform.row]
+    .map((part) => typeof part === "function" ? part : part?.from);
+  return { value, row } as Pick<Transform, "value" | "row">; // each is the part of that name
 }
 
 const ORIGINAL: unique symbol = Symbol("holdfast.original");
@@ -94,12 +110,10 @@ export class ValueConverter {
   #format: ValueFormat | undefined;
   /** The texts of decoded objects, for `#format`. */
   readonly #texts = new WeakMap<object, string>();
-  readonly #transformRow: ((row: Row) => Row) | undefined;
+  readonly #transform: Pick<Transform, "value" | "row">;
 
-  constructor(
-    { types = {}, transform = {}, timestamp }: PostgresJsOptions,
-    settings: OutputSettings,
-  ) {
+  constructor(options: PostgresJsOptions, settings: OutputSettings) {
+    const { types = {}, transform = {}, timestamp } = options;
     // The cast is safe: `TypeMap` accepts type definitions with missing members.
     const codecs = this.codecs = new TypeMap(
       types as Record<string, CustomType>,
@@ -128,8 +142,8 @@ export class ValueConverter {
     }
     // The row transform is withheld from postgres.js, which would call it with rows as arrays. `answer()` applies the
     // transform after building the row objects.
-    const { row, ...others } = transform;
-    this.#transformRow = typeof row === "function" ? row : row?.from;
+    const { row: _, ...others } = transform;
+    this.#transform = transformOf(options);
     this.options = { types: all, transform: others };
   }
 
@@ -204,6 +218,25 @@ export class ValueConverter {
     }
   }
 
+  /**
+   * Whether the running statement's texts are to be noted. postgres.js then has to return them unparsed. Without the
+   * application's own functions, all values are plain data, and the texts are not needed.
+   */
+  get notesTexts(): boolean {
+    const { value, row } = this.#transform;
+    return this.#statement.rowTexts !== undefined &&
+      (this.codecs.isCustom || value !== undefined || row !== undefined);
+  }
+
+  /** A type that postgres.js has parsed as an array, and whose element type has to be stored with the noted texts. */
+  unknownArrayIn({ columns }: PostgresJsResult): number | undefined {
+    if (!this.notesTexts) return undefined;
+    const { codecs } = this;
+    return columns?.find(({ type, parser }) =>
+      parser && codecs.isBuiltIn(type) && codecs.ownTypes.isNew(type)
+    )?.type;
+  }
+
   /** Converts the driver's result for the last statement to an `Answer`. */
   answer(result: PostgresJsResult, warning: ServerWarning | undefined): Answer {
     const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
@@ -212,7 +245,7 @@ export class ValueConverter {
     // a sparse array.
     const rows = this.#kept?.result === result
       ? this.#kept.rows
-      : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields));
+      : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields, result));
     this.#kept = undefined;
     return answerOf({
       rows,
@@ -231,25 +264,52 @@ export class ValueConverter {
       this.#kept = { result, fields, filter: limit.open(fields), rows: [] };
     }
     const { fields, filter, rows } = this.#kept;
-    const read = (value: unknown): unknown =>
-      value instanceof UnreadValue
-        ? value.form.parse(new TextDecoder().decode(value.bytes))
-        : value;
     const row = filter(
       rowBytes(values),
-      (isLazy) => this.#rowOf(isLazy ? values : values.map(read), fields),
+      (isLazy) => this.#rowOf(isLazy ? values : values.map(wholeValue), fields, result),
     );
     if (row !== undefined) rows.push(row);
   }
 
-  #rowOf(values: readonly unknown[], fields: readonly Field[]): Row {
+  #rowOf(values: readonly unknown[], fields: readonly Field[], result: PostgresJsResult): Row {
     // A raw row is an array, and `raw()` gives each of its values as a Buffer.
     if (this.#statement.raw) return values.map(textOf) as unknown as Row;
+    if (!this.notesTexts) return this.#build(values, fields);
+    const columns = result.columns ?? result.statement?.columns ?? [];
+    const texts = values.map(textOf);
+    const row = this.#build(
+      columns.map((column, i) => this.#parse(texts[i] ?? null, column)),
+      fields,
+    );
+    this.#statement.rowTexts?.set(row, { texts, format: () => this.#formatOf(columns) });
+    return row;
+  }
+
+  /** As postgres.js does. */
+  #parse(text: string | null, column: Column): unknown {
+    const { parser } = column, { value: change } = this.#transform;
+    const value = text === null || !parser
+      ? text
+      : wholeValue(parser(parser.array ? text.slice(1) : text));
+    return change ? change(value, column) : value;
+  }
+
+  #formatOf(columns: readonly Column[]): unknown {
+    const { settings, ownTypes } = this.codecs;
+    return formatOf(columns, settings, (type) => {
+      const { element, delimiter } = ownTypes.resolve(type);
+      const isParsed = columns.some((one) => one.type === type && one.parser);
+      return isParsed && element
+        ? { element: ownTypes.resolve(element).base, delimiter }
+        : undefined;
+    });
+  }
+
+  #build(values: readonly unknown[], fields: readonly Field[]): Row {
     const row = newRow(this.#statement);
     for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
-    const made = this.#transformRow === undefined || Array.isArray(row)
-      ? row
-      : this.#transformRow(row);
+    const { row: finish } = this.#transform;
+    const made = finish === undefined || Array.isArray(row) ? row : finish(row);
     return this.#format?.correct?.(made, fields, (i) => this.#texts.get(values[i] as object)) ??
       made;
   }
@@ -297,6 +357,12 @@ export class ValueConverter {
     // postgres.js adds the statement and its parameters to the error that it catches, so it gets another one.
     throw parameterFailure(message);
   }
+}
+
+function wholeValue(value: unknown): unknown {
+  return value instanceof UnreadValue
+    ? value.form.parse(new TextDecoder().decode(value.bytes))
+    : value;
 }
 
 function textOf(bytes: unknown): string | null {

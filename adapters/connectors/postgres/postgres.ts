@@ -27,6 +27,7 @@ import { type Connect, opener } from "./connector/open.ts";
 import { atBinding } from "../../shared/postgres/config/at-binding.ts";
 import { MAX_PARAMS } from "./connection/limits.ts";
 import { toHosts } from "../../shared/postgres/connecting/several-hosts.ts";
+import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
 
 /** A connector to one PostgreSQL server. */
 export interface PostgresConnector extends Connector {
@@ -98,6 +99,7 @@ export function connectorTo(
     places: true,
     appliesSettings: true,
     types: target.types,
+    parseRows: (stored, options) => parseStoredRows(target, stored, options),
     valueOptions: () => valueOptionsOf(target.givenValues ?? {}, target.startup),
     ignoredOptions: ignoredPartsOf(target.givenValues?.transform),
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.

@@ -85,6 +85,7 @@ export class RowEncoder {
       text: COLUMN_TYPES,
       params: [this.#table],
       options: { raw: true },
+      isLookup: true,
     });
     const columnRows = rows as unknown[] as RawRow[];
     const types = new Map(columnRows.map(([name, type]) => [name, Number(type)]));
@@ -98,6 +99,7 @@ export class RowEncoder {
         text: typeQuery(next),
         params: [],
         options: { raw: true, mayStay: false },
+        isLookup: true,
       });
       ownTypes.learn(next, found.rows as unknown[] as RawRow[]);
     }

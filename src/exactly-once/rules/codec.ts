@@ -6,6 +6,7 @@
  */
 
 import { countOf, withCount } from "../../model/result.ts";
+import type { StoredRows } from "../../model/row-texts.ts";
 import { hexOf } from "../../model/values/spelling.ts";
 import { hasDateTag } from "../../model/values/parameter-rule.ts";
 
@@ -17,16 +18,46 @@ type Json = null | boolean | number | string | Json[] | { readonly [key: string]
 /** The value cannot be stored. The message names the place in it and what stands there. */
 export class Unkeepable extends Error {}
 
+/** The stored texts of rows cannot be parsed: the connector has no parsers, or one of them has thrown. */
+export class Unparsable extends Error {}
+
 /** The value as text. Throws an {@link Unkeepable}. */
 export function encode(value: unknown): string {
   return JSON.stringify(toJson(value, "value", 0));
 }
+
+/** A result as text, with the database's texts in place of its rows. */
+export function encodeTexts(result: object, rows: StoredRows): string {
+  return JSON.stringify(tagged("texts", toJson([result, rows], "value", 0)));
+}
+
+/** Whether `decode` would give the value back with all its classes. Of a subclass of `Date` it makes a `Date`. */
+export function isPlain(value: unknown, depth = 0): boolean {
+  if (typeof value === "function" || typeof value === "symbol" || depth > MAX_DEPTH) return false;
+  if (typeof value !== "object" || value === null || EXACT_NUMBER in value) return true;
+  const prototypes = prototypesOf(value);
+  if (isDate(value)) return prototypes === 2;
+  if (value instanceof Uint8Array) return prototypes === ("readUInt8" in value ? 4 : 3);
+  return prototypes <= (Array.isArray(value) ? 2 : 1) &&
+    Object.values(value).every((one) => isPlain(one, depth + 1));
+}
+
+/** They are counted, because those of another realm are other objects. */
+function prototypesOf(value: object): number {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  return prototype === null ? 0 : 1 + prototypesOf(prototype);
+}
+
+/** Marks a number of a JSON column that no double holds (`adapters/shared/web/exact-json.ts`). */
+const EXACT_NUMBER: symbol = Symbol.for("holdfast.exactNumber");
 
 /** How the runtime makes objects whose types this code does not know. */
 export interface Makers {
   /** From milliseconds since 1970. */
   readonly dateOf: (epochMs: number) => unknown;
   readonly bufferOf: (bytes: Uint8Array) => Uint8Array;
+  /** Absent: no connector of the client parses stored texts. */
+  readonly rowsOf?: ((rows: StoredRows) => unknown[]) | undefined;
 }
 
 /** The value of a text that `encode` made. */
@@ -62,8 +93,8 @@ function objectToJson(value: object, path: string, depth: number): Json {
     const count = countOf(value);
     return count === undefined ? items : tagged("rows", [items, count]);
   }
-  // A number of a JSON column that no double holds (`adapters/shared/web/exact-json.ts`). The format has no tag for it.
-  if (Symbol.for("holdfast.exactNumber") in value) return toJson(Number(value), path, depth);
+  // The format has no tag for it.
+  if (EXACT_NUMBER in value) return toJson(Number(value), path, depth);
   if (isDate(value)) return tagged("date", value.getTime());
   if (value instanceof Uint8Array) {
     // By a method that only a Buffer has: the class is not known here.
@@ -120,9 +151,22 @@ function fromTagged(tag: string, is: Json, makers: Makers): unknown {
       const [rows, count] = fromJson(is, makers) as [unknown[], number];
       return withCount(rows, count);
     }
+    case "texts": {
+      const [result, rows] = fromJson(is, makers) as [object, StoredRows];
+      return { ...result, rows: parsed(rows, makers) };
+    }
     default:
       throw new Unkeepable("A later version has stored the value");
   }
+}
+
+function parsed(rows: StoredRows, { rowsOf }: Makers): unknown[] {
+  try {
+    if (rowsOf) return rowsOf(rows);
+  } catch {
+    // A parser's message may show the value.
+  }
+  throw new Unparsable();
 }
 
 function fromEntries(json: { readonly [key: string]: Json }, makers: Makers): unknown {

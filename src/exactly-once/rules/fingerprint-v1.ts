@@ -67,8 +67,12 @@ function fingerprintOf({ kind, statements, raw, dialect }: KeyedWork, numbers: N
     const { text, params } = given.fragment ? plainFormOf(given.fragment, dialect) : given;
     return [text, params.map((param) => paramOf(param, numbers))];
   }));
-  const digits = SEEDS.map((seed) => hash(told, seed)).join("");
-  return `${kind === "batch" ? "batch:" : ""}${raw ? "raw:" : ""}${digits}`;
+  return `${kind === "batch" ? "batch:" : ""}${raw ? "raw:" : ""}${digestV1(told)}`;
+}
+
+/** 32 hexadecimal digits. */
+export function digestV1(text: string): string {
+  return SEEDS.map((seed) => hash(text, seed)).join("");
 }
 
 /** A registered symbol, so that two copies of the package recognise each other's fragments. */
@@ -82,7 +86,7 @@ function isFragment(value: unknown): value is Fragment {
  * The text with numbered placeholders, or with those of MySQL, and a blank wherever a placeholder
  * would touch a word. Each value is one parameter, also where the values are packed to be sent.
  */
-function plainFormOf(whole: Fragment, dialect: Dialect): BoundText {
+export function plainFormOf(whole: Fragment, dialect: Dialect): BoundText {
   const written: string[] = [];
   const params: unknown[] = [];
   /**

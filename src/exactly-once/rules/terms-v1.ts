@@ -9,9 +9,10 @@ import type { RowMode } from "../../model/result.ts";
 import type { SessionSettings } from "../../model/session-settings.ts";
 import type { GivenStatement } from "./fingerprint-v1.ts";
 
-interface Terms {
-  readonly settings?: SessionSettings | undefined;
-  readonly options?: { readonly rowMode?: RowMode | undefined } | undefined;
+/** The settings and the options of a call. */
+export interface Terms {
+  readonly settings?: Pick<SessionSettings, "entries"> | undefined;
+  readonly options?: { readonly raw?: boolean; readonly rowMode?: RowMode | undefined } | undefined;
 }
 
 /** As further statements, whose NUL no real one has. A call without either has none. */

@@ -73,13 +73,13 @@ const AROUND = [
 ];
 
 describe("markWith()", () => {
-  test("does not wrap a statement that has no room for two more parameters", () => {
+  test("does not wrap a statement that has no room for three more parameters", () => {
     const withParams = (count: number): string => {
       const list = Array.from({ length: count }, (_, at) => `$${at + 1}`);
       return `delete from t where id in (${list.join(", ")})`;
     };
-    expect(marked(withParams(65_531))).toBeDefined();
-    expect(marked(withParams(65_532))).toBeUndefined();
+    expect(marked(withParams(65_530))).toBeDefined();
+    expect(marked(withParams(65_531))).toBeUndefined();
   });
 
   test.each(WRITES)("keeps the parse tree of %s", (text) => {

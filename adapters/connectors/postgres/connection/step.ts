@@ -169,9 +169,9 @@ export class Step implements RowSource {
     if (fixedFor !== name || !status.allowsBinary || this.outputChange !== undefined) {
       return undefined;
     }
-    const { raw, mayDecode, safety, limit } = this.options;
+    const { raw, mayDecode, safety, limit, rowTexts } = this.options;
     // An `UnreadValue` is in the text format, and a `ValueFormat` reads texts.
-    if (limit || this.format) return undefined;
+    if (limit || this.format || rowTexts) return undefined;
     // Binary floats need `extra_float_digits`, which is queried before the statement and must not change during it.
     // Excluding writes also excludes user-defined functions on a primary, where calling one counts as a write.
     this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&
@@ -218,8 +218,12 @@ export class Step implements RowSource {
 
   #read(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {
     if (this.#filter) return this.#readFiltered(decoder, bytes, at, end);
-    const { raw, mayDecode } = this.options;
-    if (!raw) return decoder.decode(bytes, at, end, this);
+    const { raw, mayDecode, rowTexts } = this.options;
+    if (!raw) {
+      const row = decoder.decode(bytes, at, end, this);
+      rowTexts?.set(row, decoder.rowTexts(bytes, at, end));
+      return row;
+    }
     const formats = this.formats ?? (mayDecode && decoder.rawFormats(mayDecode));
     // The cast is safe: a caller that requests raw rows expects arrays.
     return decoder.texts(bytes, at, end, formats) as unknown as Row;
@@ -227,12 +231,13 @@ export class Step implements RowSource {
 
   /** A method of its own, so that other rows do not pay for the closure. */
   #readFiltered(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {
-    const { raw = false, rowMode } = this.options;
+    const { raw = false, rowMode, rowTexts } = this.options;
     return this.#filter?.(1 + int32At(bytes, at + 1), (isLazy) => {
       const formats = isLazy ? decoder.lazyFormats(raw) : undefined;
-      return raw
-        ? decoder.texts(bytes, at, end, formats) as unknown as Row
-        : decoder.decode(bytes, at, end, { formats, rowMode, format: this.format });
+      if (raw) return decoder.texts(bytes, at, end, formats) as unknown as Row;
+      const row = decoder.decode(bytes, at, end, { formats, rowMode, format: this.format });
+      if (!isLazy) rowTexts?.set(row, decoder.rowTexts(bytes, at, end));
+      return row;
     });
   }
 

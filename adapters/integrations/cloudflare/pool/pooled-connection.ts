@@ -142,8 +142,9 @@ export class PooledConnection implements Connection {
     this.#checkout ??= this.#open();
     const sent = params.map(toCloneable);
     // Drop `mayDecode`, which would let the pool object decode some values of raw rows: RPC would turn a decoded
-    // Buffer into a plain Uint8Array. RPC cannot carry `limit` or `receiver`. A pool object never reads from a result cache.
-    const { mayDecode: _, receiver: _r, limit, ...rest } = options;
+    // Buffer into a plain Uint8Array. RPC cannot carry `limit`, `receiver` or `rowTexts`. A pool object never reads
+    // from a result cache.
+    const { mayDecode: _, receiver: _r, rowTexts: _t, limit, ...rest } = options;
     const whole = { ...rest, mayBeOld: false, format: limit?.values?.name };
     if (options.settings !== undefined) {
       return await this.#checkout.runWithSettings(text, sent, whole);

@@ -5,7 +5,15 @@
  */
 
 import type { Buffer } from "node:buffer";
-import type { Field, MayDecode, Row, RowMode, ValueFormat } from "../../../../src/model/result.ts";
+import type {
+  Field,
+  MayDecode,
+  RawRow,
+  Row,
+  RowMode,
+  ValueFormat,
+} from "../../../../src/model/result.ts";
+import type { RowTexts } from "../../../../src/model/row-texts.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 import {
   countIn,
@@ -30,6 +38,7 @@ import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
 import { beginRow, latin1, readString } from "./rows/strings.ts";
 import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
+import { formatOf } from "./stored-rows.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
 import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, isUserDefinedType, JSONB } from "./type-oids.ts";
@@ -236,6 +245,15 @@ export class RowDecoder {
       lazyReader(type, types, isRaw ? readString : this.#allText.readers[i] as ValueReader)
     );
     return Object.assign(new ResultFormats(NONE, readers), { valuesLeft: 0 });
+  }
+
+  /** What an idempotency key may store of a DataRow in the text format. */
+  rowTexts(bytes: Buffer, at: number, end: number): RowTexts {
+    const { types, ownTypes } = this.#decoding;
+    return {
+      texts: this.texts(bytes, at, end) as RawRow, // without formats, each is a string or null
+      format: () => formatOf(this.#columns, types.settings, (type) => ownTypes.resolve(type)),
+    };
   }
 
   /** Reads a raw row: the server's strings, except for the columns that `rawFormats` decodes. */

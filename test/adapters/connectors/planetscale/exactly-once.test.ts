@@ -108,6 +108,52 @@ describe.skipIf(missing)(`a write with a token is committed once ${missing ?? ""
     expect(await counter()).toBe(1);
   });
 
+  test("a transaction is replayed to its repeat, and refused with another first statement", async () => {
+    const call = (text: string, request = "body") =>
+      db.transaction(async (tx) => (await tx.query(text, [1, 1])).rowsAffected, {
+        idempotencyKey: "message",
+        request,
+      });
+    expect([await call(ADD), await call(`${ADD} # traced`)]).toEqual([1, 1]);
+    await expect(call(ADD.replace("+", "-"))).rejects.toMatchObject({ code: "KEY_REUSED" });
+    await expect(call(ADD, "other")).rejects.toMatchObject({ code: "KEY_REUSED" });
+    expect(await counter()).toBe(1);
+  });
+
+  test("a transaction whose own commit got no answer is no replay", async () => {
+    ground.double.fault({ kind: "drop", afterBytes: 0, on: /^commit/i, times: 1 });
+    const steps: string[] = [];
+    await db.transaction(async (tx) => {
+      steps.push("run");
+      await tx.query(ADD, [1, 1]);
+    }, { idempotencyKey: "lost", onReplay: () => steps.push("replay") });
+    expect([steps, await counter()]).toEqual([["run"], 1]);
+  });
+
+  test("a batch returns the classes of cast, also in a replay", async () => {
+    class Cell {
+      readonly parts: readonly unknown[];
+      constructor(...parts: unknown[]) {
+        this.parts = parts;
+      }
+    }
+    const connector = planetscale({
+      url: ground.double.url(),
+      cast: (field, value) => new Cell(field.type, field.charset, value),
+    });
+    await using casting = createHoldfast({ endpoints: [{ id: "main", connector }] });
+    const select = "select 1.50 as price, 'é' as word, x'00ff' as bytes, null as nothing";
+    const { rows } = await casting.query(select);
+    for (const recovered of [undefined, true]) {
+      const [, result] = await casting.batch([{ text: ADD, params: [1, 1] }, select], {
+        idempotencyKey: "cast",
+      });
+      expect([result?.rows, result?.recovered]).toStrictEqual([rows, recovered]);
+    }
+    expect(rows[0]?.["price"]).toBeInstanceOf(Cell);
+    expect(await counter()).toBe(1);
+  });
+
   test("db.tokens reports a token as committed, and as absent after pruning", async () => {
     await db.query(ADD, [1, 1], { idempotencyKey: "told" });
     expect(await db.tokens.outcome("told")).toBe("committed");
