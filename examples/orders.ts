@@ -86,15 +86,25 @@ async function place(db: Holdfast, body: string): Promise<Response> {
   if (order === undefined) {
     return Response.json({ error: 'Send { "key": "…", "item": "…" }' }, { status: 400 });
   }
-  const placed = await db.transaction(async (tx) => {
+  const outcome = await db.transaction(async (tx) => {
     const { rowsAffected } = await tx.query(
       "insert into orders (key, item) values ($1, $2) on conflict (key) do nothing",
       [order.key, order.item],
     );
-    if (rowsAffected === 0) return false;
+    if (rowsAffected === 0) {
+      // The same key with another item is no repeat.
+      const { rows } = await tx.query("select item from orders where key = $1", [order.key]);
+      return rows[0]?.["item"] === order.item ? "repeated" : "conflict";
+    }
     await tx.query("update stock set remaining = remaining - 1 where item = $1", [order.item]);
-    return true;
+    return "placed";
   }, { attempts: 3 });
+  if (outcome === "conflict") {
+    return Response.json({ error: "This key belongs to an order of another item" }, {
+      status: 422,
+    });
+  }
+  const placed = outcome === "placed";
   return Response.json({ placed }, { status: placed ? 201 : 200 });
 }
 

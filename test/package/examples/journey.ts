@@ -49,6 +49,7 @@ export async function journey(ask: Ask, token: string = TOKEN): Promise<void> {
   expect(await told(ask("/orders", { headers: { ...headers, cookie } })))
     .toMatchObject([200, { orders: [{ key: "1", item: "rope" }] }]);
   expect(await order("1", "rope")).toEqual([200, { placed: false }]);
+  expect(await order("1", "lamp")).toMatchObject([422, {}]);
   expect(await order("2", "lamp")).toEqual([201, { placed: true }]);
   expect(await order("3", "lamp")).toMatchObject([409, { error: "None left" }]);
   expect(await order("4", "boat")).toMatchObject([404, { error: "There is no such item" }]);
