@@ -33,6 +33,8 @@ export const TRANSACTION_KEYS: readonly string[] = [
   "attempts",
   "exactlyOnce",
   "idempotencyKey",
+  "request",
+  "onReplay",
 ];
 
 export const BATCH_KEYS: readonly string[] = [
