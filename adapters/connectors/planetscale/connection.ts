@@ -8,7 +8,7 @@
 import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { isReparent } from "../../../src/outcomes/vitess.ts";
-import { Failure } from "../../../src/model/failure.ts";
+import { changed, Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
   Connection,
@@ -18,6 +18,7 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
+import { mayHideEarlierTry } from "./error-code.ts";
 import { type Exchange, isExchange } from "./exchange.ts";
 import { execute } from "./http-request.ts";
 import { broken, databaseFailure, failureAfterClose, protocolFailure } from "./failure.ts";
@@ -28,7 +29,7 @@ import { answerOf, type SessionState, stateOf, undecodedAnswerOf } from "./reply
 import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
-import { stepOf, type TransactionStep } from "./transaction-step.ts";
+import { commits, stepOf, type TransactionStep } from "./transaction-step.ts";
 import { RequestSlot } from "../../shared/fetch/request-slot.ts";
 import { busy, clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
 import { thenRollBack } from "../../shared/postgres/admin/transaction-blocks.ts";
@@ -48,6 +49,16 @@ interface StatementOptions extends DriverOptions {
   /** Whether parameter values were escaped into the text. @default {false} */
   readonly hasValues?: boolean;
   readonly exchange?: Exchange | undefined;
+  readonly safety?: RunOptions["safety"];
+}
+
+/** A statement that was sent. */
+interface SentStatement {
+  readonly text: string;
+  readonly step: TransactionStep | undefined;
+  /** The session's state before it. */
+  readonly sent: SessionState;
+  readonly mayWrite: boolean;
 }
 
 /**
@@ -220,6 +231,9 @@ export class PlanetscaleConnection implements Connection {
     if (before === "failed" && step !== "rolls back" && step !== "begins") {
       return this.#answerAfterRollback(step);
     }
+    const mayWrite = options.safety !== "read" && options.isBackground !== true;
+    const isOutside = before === "idle" && (step === undefined || step === "commits first");
+    if (mayWrite && isOutside && this.#parts.healthChecks.isRefusing) await this.#checkServing();
     const sent = stateOf(this.#session);
     if (step === "commits" && before === "open") this.#transaction = "ending";
     else if (step === "begins") this.#transaction = "open";
@@ -232,12 +246,31 @@ export class PlanetscaleConnection implements Connection {
       return answer;
     } catch (error) {
       let failure = toFailure(error);
+      if (isReparent(failure.code)) this.#parts.healthChecks.noteRefusal();
       if (failure.connection === "usable" || isReparent(failure.code)) {
         this.#transaction = before;
-        failure = this.#afterRejection(failure, { text, step, sent });
+        failure = this.#afterRejection(failure, { text, step, sent, mayWrite });
       }
       if (failure.connection === "broken") this.#markBroken(failure);
       throw failure;
+    }
+  }
+
+  /**
+   * Sends a health check in place of a write, whose refusal would be ambiguous. An earlier refusal proves nothing of the
+   * write: the shard may come back, commit it, and fail again. The check has its own session, to leave no trace in this one.
+   */
+  async #checkServing(): Promise<void> {
+    const own = this.#session;
+    this.#session = null;
+    try {
+      await this.#parts.healthChecks.role((text) => this.#send(text, { isBackground: true }));
+    } catch (error) {
+      const failure = changed(toFailure(error), { phase: "connecting" });
+      if (failure.connection === "broken") this.#markBroken(failure);
+      throw failure;
+    } finally {
+      this.#session = own;
     }
   }
 
@@ -266,7 +299,7 @@ export class PlanetscaleConnection implements Connection {
   /** Finds out what an error in a response means for the transaction. Returns the failure to report. */
   #afterRejection(
     failure: Failure,
-    { text, step, sent }: { text: string; step: TransactionStep | undefined; sent: SessionState },
+    { text, step, sent, mayWrite }: SentStatement,
   ): Failure {
     const { inTransaction, hasPartialCommit } = stateOf(this.#session);
     const { kind, executed, isThere } = classifyFailure(failure, "mysql");
@@ -276,10 +309,11 @@ export class PlanetscaleConnection implements Connection {
     const spansShards = isOpen
       ? step === "commits" && sent.shards !== 1
       : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
-    if (
-      hasPartialCommit ||
-      (spansShards && executed === "no" && !isOfStatement && kind !== "conflict")
-    ) {
+    const isPartlyRefused = spansShards && executed === "no" && !isOfStatement &&
+      kind !== "conflict";
+    const isInside = isOpen || inTransaction;
+    const isHidden = mayWrite && commits(step, isInside) && mayHideEarlierTry(failure.message);
+    if (hasPartialCommit || isPartlyRefused || isHidden) {
       return broken(failure, { code: "UNAVAILABLE", phase: "answering" });
     }
     // A BEGIN leaves nothing behind, so another connection may send it again.

@@ -19,15 +19,23 @@ const UNKNOWN_ERRNO = "1105";
 const REFUSED = "CLUSTER_EVENT";
 
 /**
+ * vtgate has found no tablet for a try. Outside a transaction it tries again after a tablet was lost, and these messages
+ * replace the error of the earlier try (`withRetry` in tabletgateway.go, buffer/buffer.go).
+ */
+const NO_TABLET = new RegExp(
+  "(?:^|: |desc = )(?:primary is not serving|current keyspace is being resharded|no healthy tablet available|" +
+    "inconsistent state detected|no connection for tablet|failed to automatically buffer|primary buffer is full|" +
+    "buffer full: request evicted|destination shard is missing|context was canceled before failover)",
+  "i",
+);
+
+/**
  * Refusals before the statement reaches MySQL, whose own codes also stand for a lost response or a wrong statement:
- * of vtgate (tabletgateway.go, buffer/buffer.go, discovery/healthcheck.go), of a tablet (state_manager.go), of gRPC's
+ * of vtgate before its first try (tabletgateway.go, discovery/healthcheck.go), of a tablet (state_manager.go), of gRPC's
  * connect, and of PlanetScale's gateway (planetscale.com/docs/vitess/troubleshooting/errors).
  */
 const REFUSAL = new RegExp(
-  "(?:^|: |desc = )(?:primary is not serving|current keyspace is being resharded|no healthy tablet available|" +
-    "inconsistent state detected|no available connection|no connection for tablet|failed to automatically buffer|" +
-    "primary buffer is full|buffer full: request evicted|destination shard is missing|" +
-    "context was canceled before failover|tablet.{0,200} is either down or nonexistent|" +
+  "(?:^|: |desc = )(?:no available connection|tablet.{0,200} is either down or nonexistent|" +
     "operation not allowed in state|(?:wrong|invalid) tablet type|disallowed due to rule: enforce denied tables|" +
     'connection error: desc = "transport: Error while dialing|vtgate connection error: no (?:healthy )?endpoints)',
   "i",
@@ -56,19 +64,33 @@ export function errorCodeOf(
 ): string | undefined {
   // vtgate parses before MySQL does. The code is the one that MySQL has for a syntax error.
   if (message.startsWith("syntax error at position ")) return rpcCodeOf(given) ?? "1064";
-  // Each shard that failed adds a line. The statement counts as refused only if all of them refused it.
-  const codes = message.split(/\n(?=target: )/).map((line) => codeOfLine(line, given, isReply));
+  // The statement counts as refused only if all shards refused it.
+  const codes = linesOf(message).map((line) => codeOfLine(line, given, isReply));
   return codes.every((code) => code === REFUSED)
     ? REFUSED
     : codes.findLast((code) => code !== REFUSED);
+}
+
+/** Whether the message speaks only of vtgate's last try, so that an earlier one may have run the statement. */
+export function mayHideEarlierTry(message: string): boolean {
+  return linesOf(message).some((line) => NO_TABLET.test(withoutQuoted(line)));
+}
+
+/** Each shard that failed adds a line. */
+function linesOf(message: string): string[] {
+  return message.split(/\n(?=target: )/);
+}
+
+function withoutQuoted(line: string): string {
+  return line.replace(/(?<!\w)'[^]*'/, "''");
 }
 
 function codeOfLine(line: string, given: string | undefined, isReply: boolean): string | undefined {
   // An earlier number could be part of a quoted value.
   const [, errno] = [...line.matchAll(/\(errno (\d+)\) \(sqlstate \w{5}\)/g)].at(-1) ?? [];
   if (errno !== undefined && errno !== UNKNOWN_ERRNO) return errno;
-  const text = line.replace(/(?<!\w)'[^]*'/, "''");
-  if (REFUSAL.test(text)) return REFUSED;
+  const text = withoutQuoted(line);
+  if (NO_TABLET.test(text) || REFUSAL.test(text)) return REFUSED;
   // A tablet that stops serving kills what still runs, which is no fault of the statement (query_list.go).
   if (text.includes("QueryList.TerminateAll()")) return "UNAVAILABLE";
   if (text.includes("statement with a replica target")) return "READ_ONLY";

@@ -34,6 +34,7 @@ const LAG_COLUMNS = ["ReplicationLag", "Seconds_Behind_Source", "Seconds_Behind_
  */
 export class PlanetscaleHealthChecks {
   readonly #isReplica: boolean;
+  #isRefusing = false;
   #reportsReadOnly = true;
   /** The last value of `read_only` that the server reported. */
   #wasReadOnly: boolean | undefined;
@@ -44,12 +45,22 @@ export class PlanetscaleHealthChecks {
     this.#isReplica = isReplica;
   }
 
+  /** Whether a shard has had no primary for a request, and no health check has succeeded since. */
+  get isRefusing(): boolean {
+    return this.#isRefusing;
+  }
+
+  noteRefusal(): void {
+    this.#isRefusing = true;
+  }
+
   /**
    * The endpoint is a replica if `read_only` is on or the connector has `target: "replica"`. Otherwise it is a primary,
    * also if the server does not report `read_only`.
    */
   async role(run: RunHealthQuery): Promise<RoleReport> {
     const isReadOnly = await this.#isReadOnly(run);
+    this.#isRefusing = false;
     return { role: this.#isReplica || isReadOnly ? "replica" : "primary" };
   }
 

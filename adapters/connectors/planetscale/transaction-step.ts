@@ -26,3 +26,9 @@ export function stepOf(text: string): TransactionStep | undefined {
   const isDdl = /^(?:create|alter|drop|rename|truncate)$/.test(word);
   return isDdl && next !== "temporary" ? "commits first" : undefined;
 }
+
+/** Whether a statement commits: its own work outside a transaction, or the transaction that it is in. */
+export function commits(step: TransactionStep | undefined, isInside: boolean): boolean {
+  if (step === undefined) return !isInside;
+  return step === "commits first" || isInside && (step === "commits" || step === "begins");
+}

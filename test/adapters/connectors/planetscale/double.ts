@@ -20,7 +20,7 @@ import {
   openLine,
   type WireResult,
 } from "./backend.ts";
-import { cut, type Fault } from "./faults.ts";
+import { cut, type Fault, vitessError } from "./faults.ts";
 import { APP, type MysqlServer } from "./mysql.ts";
 import type { ReplicationTracker } from "./replication-tracker.ts";
 import {
@@ -63,6 +63,7 @@ export class Double implements AsyncDisposable {
   readonly #busy = new Set<string>();
   readonly #free: Line[] = [];
   readonly #faults: { fault: Fault; left: number }[] = [];
+  #crash: { readonly on: RegExp; readonly message: string } | undefined;
   #sessions = 0;
   /** Every statement that arrived, in order. */
   readonly log: string[] = [];
@@ -105,8 +106,17 @@ export class Double implements AsyncDisposable {
     this.#faults.unshift({ fault, left: fault.times ?? Infinity });
   }
 
+  /**
+   * The primary's tablet dies once it has run the next statement that matches. vtgate tries again, finds no tablet, and
+   * reports only that, as it does for every later statement until `heal()` (`withRetry` in vtgate/tabletgateway.go).
+   */
+  crashAfter(on: RegExp, message: string): void {
+    this.#crash = { on, message };
+  }
+
   heal(): void {
     this.#faults.length = 0;
+    this.#crash = undefined;
   }
 
   /** How many sessions hold a connection: a transaction, a setting or a lock. */
@@ -178,6 +188,12 @@ export class Double implements AsyncDisposable {
   }
 
   #takeFault(query: string): Fault | undefined {
+    if (this.#crash?.on.test(query)) {
+      const { message } = this.#crash;
+      this.#crash = undefined;
+      this.fault(vitessError(message));
+      return { kind: "error", message, works: true };
+    }
     const found = this.#faults.find(({ fault, left }) =>
       left > 0 && (fault.on?.test(query) ?? true)
     );

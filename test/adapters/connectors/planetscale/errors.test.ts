@@ -4,7 +4,7 @@
 
 import { describe, expect, test } from "vitest";
 import { connect } from "../../../../adapters/connectors/planetscale/mod.ts";
-import { INTERRUPTED, ofMysql, ofTablet, REFUSALS } from "./vttablet.ts";
+import { INTERRUPTED, NO_TABLET, ofMysql, ofTablet, REFUSALS } from "./vttablet.ts";
 import { failureOf, outcomeOf, type Said } from "./outcomes.ts";
 
 /** As the API answers: status 200, the error beside the session. */
@@ -111,9 +111,9 @@ describe("classification of MySQL errors in responses with status 200", () => {
 describe("classification of Vitess and API errors", () => {
   test.each<[string, Said, string]>([
     [
-      "a reparent",
+      "a reparent that vtgate reports",
       vitess("primary is not serving, there is a reparent operation in progress", "CLUSTER_EVENT"),
-      "unavailable endpoint no",
+      "unavailable endpoint unknown",
     ],
     [
       "a reparent, by errno 1105",
@@ -187,15 +187,26 @@ describe("classification of messages with the code UNKNOWN", () => {
     expect(await outcomeOf(said(message))).toBe("unavailable endpoint no");
   });
 
+  test.each(Object.entries(NO_TABLET))(
+    "a write without a tablet may have run, except in a transaction: %s",
+    async (_, message) => {
+      expect(await outcomeOf(said(message))).toBe("unavailable endpoint unknown");
+      expect(await outcomeOf(said(message, { inTransaction: true }))).toBe(
+        "unavailable endpoint no",
+      );
+    },
+  );
+
   test.each([
+    [`${REFUSALS.notServing}\n${NO_TABLET.reparent}`, "unavailable endpoint unknown"],
     [`syntax error at position 9 near '${ofMysql(1213, "x")}'`, "statement statement no"],
     [`could not parse value: '${REFUSALS.notServing}'`, "statement statement no"],
     [
-      ofMysql(1062, `Duplicate entry '\n${REFUSALS.reparent}' for key 'k'`),
+      ofMysql(1062, `Duplicate entry '\n${NO_TABLET.reparent}' for key 'k'`),
       "statement statement no",
     ],
-    [`${REFUSALS.reparent}\n${INTERRUPTED.reset}`, "unavailable endpoint unknown"],
-    [`${INTERRUPTED.reset}\n${REFUSALS.reparent}`, "unavailable endpoint unknown"],
+    [`${NO_TABLET.reparent}\n${INTERRUPTED.reset}`, "unavailable endpoint unknown"],
+    [`${INTERRUPTED.reset}\n${NO_TABLET.reparent}`, "unavailable endpoint unknown"],
     ["VT09002: insert statement with a replica target", "readOnly client no"],
     [
       ofTablet("ResourceExhausted", "hot row protection: too many queued transactions"),

@@ -110,10 +110,7 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
     ["a deadlock", apiError("UNKNOWN", "Deadlock found (errno 1213) (sqlstate 40001)")],
     [
       "a reparent",
-      apiError(
-        "CLUSTER_EVENT",
-        "primary is not serving, there is a reparent operation in progress",
-      ),
+      apiError("CLUSTER_EVENT", "operation not allowed in state NOT_SERVING"),
     ],
     ["Cloudflare without its origin", cloudflarePage(521)],
     ["a full pool", apiError("RESOURCE_EXHAUSTED", "pool connection limit exceeded")],

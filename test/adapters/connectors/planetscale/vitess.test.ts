@@ -4,7 +4,7 @@ import * as v1 from "@planetscale/database";
 import { sql as drizzleSql } from "drizzle-orm";
 import { Kysely, sql as kyselySql } from "kysely";
 import * as v2 from "planetscale-database-2";
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { connect, planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { drizzleMySql } from "../../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../../adapters/integrations/kysely/mod.ts";
@@ -16,6 +16,7 @@ import { APP, whyNoMysql } from "./mysql.ts";
 import {
   INTERRUPTED,
   MAX_ROWS,
+  NO_TABLET,
   ofMysql,
   REFUSALS,
   STATEMENT_ERRORS,
@@ -142,7 +143,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
     test.each(WRITES)(
       "%s waits as a client's first call, and is committed once",
       async (_, write) => {
-        ground.double.fault({ ...vitessError(REFUSALS.reparent), times: 5 });
+        ground.double.fault({ ...vitessError(REFUSALS.notServing), times: 5 });
         await write(db);
         expect(await kept()).toEqual([1]);
       },
@@ -157,7 +158,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
     test.each(WRITES.slice(0, 5))(
       "%s waits while health checks reach another shard",
       async (_, write) => {
-        ground.double.fault({ ...vitessError(REFUSALS.reparent, /^insert/), times: 3 });
+        ground.double.fault({ ...vitessError(REFUSALS.notServing, /^insert/), times: 3 });
         ground.double.fault({ ...vitessError(READ_ONLY, /^insert/), times: 4 });
         await write(db);
         expect(await kept()).toEqual([1]);
@@ -186,7 +187,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
         () => db.transaction((tx) => tx.query("select n from t"), { readOnly: true }),
       ],
     ])("%s waits", async (_, read) => {
-      ground.double.fault({ ...vitessError(REFUSALS.reparent, /./), times: 5 });
+      ground.double.fault({ ...vitessError(NO_TABLET.reparent, /./), times: 5 });
       expect(await read()).toMatchObject({ rows: [] });
     });
 
@@ -205,7 +206,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
     );
 
     test("a transaction stops waiting at its deadline", async () => {
-      ground.double.fault(vitessError(REFUSALS.reparent));
+      ground.double.fault(vitessError(NO_TABLET.reparent));
       await expect(db.transaction((tx) => tx.query(INSERT), { timeoutMs: 200 })).rejects
         .toMatchObject({ executed: "no" });
     });
@@ -218,6 +219,101 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
         expect(await kept()).toEqual([1]);
       },
     );
+  });
+
+  describe("a tablet that dies after a commit", () => {
+    const AMBIGUOUS = { code: "AMBIGUOUS_WRITE", executed: "unknown" };
+    const SECOND = "insert into t values (2)";
+    /** Resolves once the client has sent two more health checks. */
+    function checkedTwice(): Promise<unknown> {
+      const checks = () => ground.double.log.filter((text) => text.includes("read_only")).length;
+      const before = checks();
+      return until(() => checks() >= before + 2, { what: "health checks" });
+    }
+
+    test.each(Object.entries(NO_TABLET))("%s: the write is ambiguous", async (_, message) => {
+      ground.double.crashAfter(/^insert/, message);
+      await expect(db.query(INSERT)).rejects.toMatchObject(AMBIGUOUS);
+      expect([sent(INSERT), await kept()]).toEqual([1, [1]]);
+    });
+
+    test("so is a write on a reserved connection", async () => {
+      await using connection = await db.reserve();
+      ground.double.crashAfter(/^insert/, NO_TABLET.reparent);
+      await expect(connection.query(INSERT)).rejects.toMatchObject(AMBIGUOUS);
+      expect([sent(INSERT), await kept()]).toEqual([1, [1]]);
+    });
+
+    test.each<[string, () => Promise<unknown>]>([
+      ["a batch", () => db.batch([INSERT])],
+      ["a transaction", () => db.transaction((tx) => tx.query(INSERT), { attempts: 3 })],
+    ])("so is the COMMIT of %s", async (_, write) => {
+      ground.double.crashAfter(/^commit/, NO_TABLET.inconsistent);
+      await expect(write()).rejects.toMatchObject(AMBIGUOUS);
+      expect([sent(INSERT), await kept()]).toEqual([1, [1]]);
+    });
+
+    test("so is a schema change after a BEGIN by hand, which commits", async () => {
+      ground.double.crashAfter(/^drop/, NO_TABLET.inconsistent);
+      await using connection = await db.reserve();
+      await connection.script(`begin; ${INSERT}`);
+      await expect(connection.query("drop table if exists other")).rejects.toMatchObject(AMBIGUOUS);
+      expect([sent(INSERT), await kept()]).toEqual([1, [1]]);
+    });
+
+    test.each(WRITES)("after it, %s waits and is committed once", async (_, write) => {
+      ground.double.crashAfter(/^insert/, NO_TABLET.inconsistent);
+      await expect(db.query(SECOND)).rejects.toMatchObject(AMBIGUOUS);
+      await Promise.all([write(db), checkedTwice().then(() => ground.double.heal())]);
+      expect(await kept()).toEqual([1, 2]);
+    });
+
+    test("a later write that stops waiting was never sent", async () => {
+      ground.double.crashAfter(/^insert/, NO_TABLET.inconsistent);
+      await expect(db.query(INSERT)).rejects.toMatchObject(AMBIGUOUS);
+      const stop = new AbortController();
+      db.on("buffer", () => stop.abort());
+      await expect(db.query(SECOND, [], { signal: stop.signal })).rejects
+        .toMatchObject({ executed: "no" });
+      expect(sent(SECOND)).toBe(0);
+    });
+
+    test("an earlier refusal does not excuse the write that has waited for the next tablet", async () => {
+      ground.double.fault({ ...vitessError(REFUSALS.notServing), times: 1 });
+      ground.double.onArrival = () => {
+        if (sent(INSERT) === 2) ground.double.crashAfter(/^insert/, NO_TABLET.reparent);
+      };
+      onTestFinished(() => ground.double.onArrival = undefined);
+      await expect(db.query(INSERT)).rejects.toMatchObject(AMBIGUOUS);
+      expect(await kept()).toEqual([1]);
+    });
+
+    test.each(WRITES.slice(1, 2))("%s finds out that it was committed", async (_, write) => {
+      ground.double.crashAfter(/^commit/, NO_TABLET.inconsistent);
+      await Promise.all([write(db), checkedTwice().then(() => ground.double.heal())]);
+      expect(await kept()).toEqual([1]);
+    });
+
+    test.each(TRANSACTIONS)("%s waits at its first statement", async (_, begin) => {
+      ground.double.fault({ ...vitessError(NO_TABLET.reparent), times: 5 });
+      await begin(db, (run) => run(INSERT));
+      expect(await kept()).toEqual([1]);
+    });
+
+    test("an idempotent write waits as a client's first call", async () => {
+      ground.double.fault({ ...vitessError(NO_TABLET.reparent), times: 6 });
+      await db.query(INSERT, [], { idempotent: true });
+      expect(await kept()).toEqual([1]);
+    });
+
+    test("once the shard serves again, a write is one request", async () => {
+      ground.double.fault({ ...vitessError(NO_TABLET.reparent), times: 1 });
+      await db.query("select n from t");
+      await db.query(INSERT);
+      ground.double.log.length = 0;
+      await db.query(SECOND);
+      expect(ground.double.log).toEqual([SECOND]);
+    });
   });
 
   describe("a full transaction pool", () => {

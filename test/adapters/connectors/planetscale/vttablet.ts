@@ -114,9 +114,11 @@ export const STATEMENT_ERRORS: Messages<"syntax" | "rowsRead" | "rowsChanged" | 
 const NOT_BUFFERED =
   "failed to automatically buffer and retry failed request during failover. original err (type=<nil>): <nil>";
 
-/** Refusals while a shard changes its primary. The statement has not reached MySQL. */
-export const REFUSALS: Messages<"reparent" | "notServing" | "mysqlDown" | "inTransaction"> = {
-  // `withRetry` in vtgate/tabletgateway.go, and vtgate/buffer/buffer.go
+/**
+ * vtgate has found no tablet (`withRetry` in vtgate/tabletgateway.go, and vtgate/buffer/buffer.go). It also reports these
+ * for its own second try, after a tablet has died with the statement.
+ */
+export const NO_TABLET: Messages<"reparent" | "inconsistent"> = {
   reparent: ofShard("primary is not serving, there may be a reparent operation in progress"),
   olderReparent: ofShard("primary is not serving, there is a reparent operation in progress"),
   resharding: ofShard("current keyspace is being resharded"),
@@ -126,10 +128,15 @@ export const REFUSALS: Messages<"reparent" | "notServing" | "mysqlDown" | "inTra
   inconsistent: ofShard(
     "inconsistent state detected, primary is serving but initially found no available tablet",
   ),
-  noConnection: ofShard("VT14002: no available connection"),
   noTabletConnection: ofShard('VT14003: no connection for tablet alias:{cell:"a" uid:1}'),
   bufferFull: ofShard(`${NOT_BUFFERED}: primary buffer is full`),
   evicted: ofShard(`${NOT_BUFFERED}: buffer full: request evicted for newer request`),
+};
+
+/** Refusals while a shard changes its primary. The statement has not reached MySQL. */
+export const REFUSALS: Messages<"notServing" | "mysqlDown" | "inTransaction"> = {
+  // `withRetry` reports this only if no try has failed before
+  noConnection: ofShard("VT14002: no available connection"),
   // discovery/healthcheck.go
   tabletDown: ofShard('tablet: cell:"a" uid:1 is either down or nonexistent'),
   // `StartRequest` in vttablet/tabletserver/state_manager.go

@@ -12,7 +12,12 @@ import { READER } from "../../connectors/planetscale/double.ts";
 import { cloudflarePage, vitessError } from "../../connectors/planetscale/faults.ts";
 import { planetscaleGround } from "../../connectors/planetscale/ground.ts";
 import { whyNoMysql } from "../../connectors/planetscale/mysql.ts";
-import { ofMysql, REFUSALS, TRANSACTION_POOL_FULL } from "../../connectors/planetscale/vttablet.ts";
+import {
+  NO_TABLET,
+  ofMysql,
+  REFUSALS,
+  TRANSACTION_POOL_FULL,
+} from "../../connectors/planetscale/vttablet.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -184,6 +189,27 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
         .toBe(fault.kind === "answer" && fault.status === 401 ? "no" : "unknown");
     });
 
+    test.each<[string, RegExp, Program]>([
+      ["a write of a Client", /^insert/, (client) => client.execute(INSERT)],
+      ["a write of a Connection", /^insert/, (_, connection) => connection.execute(INSERT)],
+      ["a write after a SET", /^insert/, async (_, connection) => {
+        await connection.execute("set @a = 1");
+        await connection.execute(INSERT);
+      }],
+      ["a COMMIT", /^COMMIT/, (client) => client.transaction((tx) => tx.execute(INSERT))],
+    ])("%s whose tablet dies is not sent again, and the next write waits", async (_, on, write) => {
+      const [client, { double }] = [new compat.Client(config()), ground];
+      double.crashAfter(on, NO_TABLET.inconsistent);
+      const error = await errorOf(write(client, client.connection()));
+      expect(findHoldfastError(error)?.executed).toBe("unknown");
+      double.log.length = 0;
+      await Promise.all([
+        client.execute("insert into t (s) values ('b')"),
+        until(() => double.log.length >= 2, { what: "health checks" }).then(() => double.heal()),
+      ]);
+      expect(await stored()).toEqual(["a", "b"]);
+    });
+
     test("a read whose response was lost is sent again, in its session", async () => {
       const connection = connect();
       await connection.execute("set time_zone = '+02:00'");
@@ -193,7 +219,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       ]);
     });
 
-    test.each([REFUSALS.reparent, REFUSALS.inTransaction, TRANSACTION_POOL_FULL])(
+    test.each([NO_TABLET.reparent, REFUSALS.inTransaction, TRANSACTION_POOL_FULL])(
       "a transaction begins again with its isolation level after: %s",
       async (message) => {
         const connection = connect();

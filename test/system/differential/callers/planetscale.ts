@@ -11,6 +11,7 @@ import { startDouble } from "../../../adapters/connectors/planetscale/double.ts"
 import { startMysql } from "../../../adapters/connectors/planetscale/mysql.ts";
 import {
   INTERRUPTED,
+  NO_TABLET,
   ofMysql,
   REFUSALS,
   rollsBack,
@@ -105,7 +106,9 @@ async function send(network: Network, url: string, init: RequestInit): Promise<R
   if (fault === "not serving") {
     const { inTransaction, ...outside } = REFUSALS;
     return await fail(
-      isInTransaction ? [inTransaction, outside.notServing] : Object.values(outside),
+      isInTransaction
+        ? [inTransaction, outside.notServing]
+        : Object.values({ ...outside, ...NO_TABLET }),
     );
   }
   if (fault === "rolled back") return await fail(ROLLBACKS);
@@ -117,9 +120,11 @@ async function send(network: Network, url: string, init: RequestInit): Promise<R
     // MySQL has lost the transaction, and the session does not know it yet.
     await run("rollback", after);
     return await fail(
-      fault === "cancelled"
-        ? Object.values(INTERRUPTED)
-        : [INTERRUPTED.reset, ofMysql(2013, "EOF")],
+      fault === "cancelled" ? Object.values(INTERRUPTED) : [
+        INTERRUPTED.reset,
+        ofMysql(2013, "EOF"),
+        ...isInTransaction ? [] : [NO_TABLET.inconsistent],
+      ],
       after,
     );
   }
