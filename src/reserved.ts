@@ -77,7 +77,8 @@ export class ReservedConnection implements AsyncDisposable {
   }
 
   /**
-   * Runs one statement. The result's `command` is the server's command tag.
+   * Runs one statement. The result's `command` is the server's command tag. A `commit` of a failed transaction rolls
+   * it back, and throws a `UsageError`.
    *
    * @throws a {@link HoldfastError}. If the connection is lost, its whole session is lost, and the next call
    * reports that too.

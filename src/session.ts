@@ -192,7 +192,7 @@ export class Session implements AsyncDisposable {
     }
     startBackgroundTasks(this.#client);
     const inside = (open: OpenTransaction): Promise<T> =>
-      runAwaitingList(work, new Transaction(open, this.#owner), open.connection);
+      runAwaitingList(work, new Transaction(open, this.#owner), open);
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);
     return await (call.readOnly || this.#bookmarks === undefined
       ? transaction

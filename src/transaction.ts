@@ -53,7 +53,12 @@ export class Transaction {
   ): Promise<Result<R>> {
     if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
-      const start = this.query.bind(this, nested(statement), nestedAll(params), options);
+      const start = this.query.bind(
+        this.#forLater(),
+        nested(statement),
+        nestedAll(params),
+        options,
+      );
       const isQuiet = this.#open.hasSavepoints;
       return deferStatement(this.#owner, start, { isQuiet }) as Promise<Result<R>>;
     }
@@ -112,7 +117,8 @@ export class Transaction {
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
     const isQuiet = this.#open.hasSavepoints;
-    return deferStatement(this.#owner, () => this.query<R>(fragment), { isQuiet }, fragment);
+    const tx = isQuiet ? this.#forLater() : this;
+    return deferStatement(this.#owner, () => tx.query<R>(fragment), { isQuiet }, fragment);
   }
 
   /**
@@ -121,11 +127,20 @@ export class Transaction {
    */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof Transaction)) refuseDetached();
-    const { client, connection } = this.#open;
-    if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
-    return this.#open.savepoint(
-      (scope) => runAwaitingList(work, new Transaction(this.#open, this.#owner, scope), connection),
+    const open = this.#open, { client } = open;
+    if (client.deferredCalls > 0) {
+      const tx = this.#forLater();
+      return deferCall(client, () => tx.savepoint(work));
+    }
+    return open.savepoint(
+      (scope) => runAwaitingList(work, new Transaction(open, this.#owner, scope), open),
       this.#savepoint,
     );
+  }
+
+  /** The handle on which a deferred call still belongs to the savepoint whose function has made it. */
+  #forLater(): Transaction {
+    const scope = this.#open.startingSavepoint;
+    return scope ? new Transaction(this.#open, this.#owner, scope) : this;
   }
 }

@@ -13,6 +13,7 @@ import { Failure, messageOf } from "../model/failure.ts";
 import type { Result } from "../model/result.ts";
 import { tokenize } from "../statement/lexer.ts";
 import { wordAt } from "../statement/span.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 import { splitStatements } from "../statement/statements.ts";
 import { stepOf } from "../statement/transaction-control.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
@@ -39,9 +40,16 @@ export function admitAfterRefusal(holder: ConnectionHolder, call: InsideCall): v
   else if (call.transfer?.kind !== "close") throw inFailedTransaction(holder, call);
 }
 
-/** Whether a statement would commit a transaction that has failed in this way. */
-export function commitsRefused({ refused }: ConnectionHolder, call: InsideCall): boolean {
-  return refused !== undefined && firstVerb(call.text) === "commit";
+/**
+ * Whether a statement would commit a transaction that has failed in this way, or with `isFailed` on the server. PostgreSQL
+ * answers such a COMMIT with the tag ROLLBACK and no error, and runs the rest of its script.
+ */
+export function commitsFailed(
+  { refused }: ConnectionHolder,
+  call: InsideCall,
+  isFailed: boolean,
+): boolean {
+  return (refused !== undefined || isFailed) && firstVerb(call.text) === "commit";
 }
 
 /** Sends a ROLLBACK in place of that statement. Rejects, except for a plain COMMIT of `holdfast/pg`, as `pg` does not. */
@@ -56,9 +64,21 @@ export async function rollBackInstead(
   throw error;
 }
 
+/** For a connector that reports no failed state: whether the answer shows that a commit has rolled back. */
+export function isRolledBackCommit({ control }: Plan, { command }: Result): boolean {
+  const last = control?.commands.at(-1);
+  return command === "ROLLBACK" && (last === "commit" || last === "prepare transaction");
+}
+
 /** The error of the commit. */
 export function notCommitted({ refused }: ConnectionHolder): UsageError {
-  const cause = refused?.error;
+  if (!refused) {
+    return new UsageError(
+      "The transaction was rolled back, not committed: a statement in it had failed, and the " +
+        "error was caught. Use a savepoint around a statement that may fail",
+    );
+  }
+  const cause = refused.error;
   return new UsageError(`The transaction was rolled back, not committed: ${explain(cause)}`, {
     cause,
   });

@@ -31,7 +31,12 @@ import { Gathering } from "./gathering.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { findPrimaryAgain, isReplacedPrimary } from "./pinned-statement.ts";
 import { endStatement, type QueuedStatement } from "./queued-statement.ts";
-import { commitsRefused, rollBackInstead } from "./refused-statement.ts";
+import {
+  commitsFailed,
+  isRolledBackCommit,
+  notCommitted,
+  rollBackInstead,
+} from "./refused-statement.ts";
 import { refuseWithoutSessions, watchLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
@@ -92,6 +97,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
    * holder whose statements have no timeouts, signals or traces of their own.
    */
   sendsTogether = false;
+  /** Whether the COMMIT of a failed transaction rejects. A drop-in passes on the server's ROLLBACK, as its driver does. */
+  rejectsFailedCommit: boolean;
   #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
@@ -125,6 +132,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   constructor(scope: SessionScope, terms: ReserveTerms) {
     super(scope, terms, terms.onPrimary, terms.native === undefined);
     this.writes = terms.writes;
+    // The connector for MySQL rejects it by itself.
+    this.rejectsFailedCommit = terms.native === undefined && scope.client.dialect === "postgres";
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
   }
 
@@ -418,7 +427,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   async #runOnce(call: ReservedCall, timeoutMs: number): Promise<Result> {
     const endpoint = this.endpoint as HealthEndpoint;
     if (this.isReplaced(endpoint)) this.#end(noLongerPrimary(endpoint), "transaction lost");
-    if (commitsRefused(this, call)) {
+    const isFailed = this.rejectsFailedCommit && this.connection?.transactionState === "failed";
+    if (commitsFailed(this, call, isFailed)) {
       return await rollBackInstead(this, call, (rollback) => this.#runOnce(rollback, timeoutMs));
     }
     const plan = this.planOf(call);
@@ -441,6 +451,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
         this.#hasWritten = false;
         if (result.command !== "ROLLBACK") this.terms.written(false);
       }
+      if (this.rejectsFailedCommit && isRolledBackCommit(plan, result)) throw notCommitted(this);
       endStatement(statement);
       return result;
     } catch (thrown) {

@@ -35,8 +35,7 @@ export class SavepointStack {
   wrote(caller: Caller): void {
     const writers = this.#frames.at(-1)?.writers;
     const last = writers?.at(-1);
-    const isSame = last?.scope === caller.scope && last.handle === caller.handle &&
-      last.isGuess === caller.isGuess;
+    const isSame = last?.scope === caller.scope && last.handle === caller.handle;
     if (!isSame) writers?.push(caller);
   }
 

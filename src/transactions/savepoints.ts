@@ -4,8 +4,7 @@
  * the transaction.
  *
  * A call through an outer handle belongs to the savepoint in whose asynchronous context it is made. Where the platform has
- * none: if it directly follows the start of that savepoint's function, or the answer to one of its statements. For other
- * calls see `rules/savepoint-scope.ts`.
+ * none, that is only known until the first `await` of the savepoint's function (`rules/savepoint-scope.ts`).
  *
  * @module
  */
@@ -13,7 +12,7 @@
 import type { TransactionConnection } from "./transaction-connection.ts";
 import { UsageError } from "../errors.ts";
 import type { AsyncLocal, Timer } from "../ports/runtime.ts";
-import { type Caller, callerOf, ownerOf, type Scope } from "./rules/savepoint-scope.ts";
+import { type Caller, callerOf, type Scope } from "./rules/savepoint-scope.ts";
 import { SavepointStack } from "./savepoint-stack.ts";
 
 /**
@@ -39,8 +38,8 @@ export class Savepoints {
   readonly #context: AsyncLocal<Scope> | undefined;
   readonly #inTransactionTurn: InTurn;
   readonly #stack: SavepointStack;
-  readonly #root: Scope = { maker: undefined, state: "running", isHandleUsed: false };
-  readonly #running: Scope[] = [];
+  readonly #root: Scope = { maker: undefined, state: "running" };
+  #running = 0;
   /** The savepoints that have not ended, each with a promise of its end that never rejects. */
   readonly #unfinished = new Map<Scope, Promise<unknown>>();
   /** The last savepoint that was asked for in each scope. */
@@ -48,9 +47,8 @@ export class Savepoints {
   /** The functions that start the savepoints which wait for their turn. */
   readonly #waiting = new Set<() => void>();
   #idleTimer: Timer | undefined;
-  #resumed: Caller | undefined;
-  /** Settles when the code that was resumed last has made its next calls. */
-  #paused: Promise<void> = Promise.resolve();
+  /** The savepoint whose function is being called, and has not come to its first `await`. */
+  starting: Scope | undefined;
   #tasks = 0;
 
   /** @param send sends a statement at once */
@@ -69,22 +67,18 @@ export class Savepoints {
   statement<T>(handle: Scope | undefined, mayWrite: boolean, send: () => Promise<T>): Promise<T> {
     const caller = this.#callerOf(handle);
     return this.#inTurn(async () => {
-      try {
-        const result = await send();
-        if (mayWrite) this.#stack.wrote(caller);
-        return result;
-      } finally {
-        this.#resume(caller);
-      }
+      const result = await send();
+      if (mayWrite) this.#stack.wrote(caller);
+      return result;
     });
   }
 
   /** Runs `work` under a savepoint, after the savepoints that the same scope asked for before. */
   async run<T>(handle: Scope | undefined, work: (scope: Scope) => Promise<T>): Promise<T> {
     const maker = this.#callerOf(handle);
-    const scope: Scope = { maker, state: "waiting", isHandleUsed: false };
-    const before = this.#lastIn.get(ownerOf(maker));
-    this.#lastIn.set(ownerOf(maker), scope);
+    const scope: Scope = { maker, state: "waiting" };
+    const before = this.#lastIn.get(maker.scope);
+    this.#lastIn.set(maker.scope, scope);
     const turn = before ? this.#unfinished.get(before) : undefined;
     let finish = (): void => {};
     this.#unfinished.set(scope, new Promise<void>((resolve) => finish = resolve));
@@ -92,7 +86,6 @@ export class Savepoints {
       return await this.#runAfter(turn, scope, work);
     } finally {
       this.#unfinished.delete(scope);
-      this.#resume(maker);
       finish();
     }
   }
@@ -101,7 +94,7 @@ export class Savepoints {
   async ended(): Promise<void> {
     while (this.#unfinished.size > 0) {
       await Promise.all(this.#unfinished.values());
-      await this.#paused;
+      await microtasks();
     }
   }
 
@@ -141,28 +134,35 @@ export class Savepoints {
 
   async #work<T>(scope: Scope, work: (scope: Scope) => Promise<T>): Promise<T> {
     scope.state = "running";
-    this.#running.push(scope);
-    this.#resume({ handle: scope, scope, isGuess: false });
+    this.#running++;
     try {
-      const context = this.#context;
-      return await (context ? context.run(scope, () => work(scope)) : work(scope));
+      return await this.#start(scope, work);
     } finally {
       for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
       scope.state = "kept";
-      this.#running.splice(this.#running.indexOf(scope), 1);
+      this.#running--;
       // A savepoint that was made through an outer handle, and outlasts this one, is no part of it.
       for (const inner of this.#unfinished.keys()) {
         if (inner.maker?.scope === scope) {
           inner.maker = { ...inner.maker, scope: inner.maker.handle };
         }
       }
-      if (this.#running.length === 0) this.#context?.disable();
+      if (this.#running === 0) this.#context?.disable();
+    }
+  }
+
+  #start<T>(scope: Scope, work: (scope: Scope) => Promise<T>): Promise<T> {
+    if (this.#context) return this.#context.run(scope, () => work(scope));
+    this.starting = scope;
+    try {
+      return work(scope);
+    } finally {
+      this.starting = undefined;
     }
   }
 
   /** The end of a savepoint that was made through this one's handle, if one has not ended. */
   #endOfInner(scope: Scope): Promise<unknown> | undefined {
-    if (!scope.isHandleUsed) return undefined;
     for (const [{ maker }, end] of this.#unfinished) if (maker?.handle === scope) return end;
     return undefined;
   }
@@ -201,12 +201,7 @@ export class Savepoints {
   }
 
   #callerOf(handle: Scope = this.#root): Caller {
-    handle.isHandleUsed = true;
-    const context = this.#context;
-    const known = context
-      ? { handle, scope: context.getStore() ?? this.#root, isGuess: false }
-      : this.#resumed;
-    return callerOf(handle, known, this.#running);
+    return callerOf(handle, this.#context?.getStore() ?? this.starting);
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -214,21 +209,11 @@ export class Savepoints {
     this.#watchIdle();
     return this.#inTransactionTurn(async () => {
       try {
-        await this.#paused;
         return await task();
       } finally {
         this.#tasks--;
         this.#watchIdle();
       }
-    });
-  }
-
-  /** The calls of the next microtasks come from this caller's code. */
-  #resume(caller: Caller): void {
-    const resumed = { ...caller };
-    this.#resumed = resumed;
-    this.#paused = microtasks().then(() => {
-      if (this.#resumed === resumed) this.#resumed = undefined;
     });
   }
 }
@@ -239,4 +224,5 @@ async function microtasks(): Promise<void> {
 
 const OVERLAPPED =
   "a savepoint that ran at the same time was rolled back, and that undid writes outside it. Await each " +
-  "savepoint() before you run anything else in its transaction, and inside it use its own tx";
+  "savepoint() before you run anything else in its transaction, and inside it use its own tx: " +
+  "tx.savepoint((inner) => inner.query(…))";

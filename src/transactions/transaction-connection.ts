@@ -386,10 +386,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 }
 
 /** The error of a transaction whose deadline has passed. */
-export function tooLate(timeoutMs: number, facts: ErrorFacts): DeadlineError {
-  return new DeadlineError(
-    `The transaction did not end within ${timeoutMs} ms; nothing was committed`,
-    timeoutMs,
-    facts,
-  );
+export function tooLate(timeoutMs: number, facts: ErrorFacts, why?: string): DeadlineError {
+  const message = `The transaction did not end within ${timeoutMs} ms; nothing was committed`;
+  return new DeadlineError(why === undefined ? message : `${message}. ${why}`, timeoutMs, facts);
 }

@@ -10,6 +10,7 @@
  */
 
 import { forAnyCaller, forCaller } from "../async/caller-stack.ts";
+import { PENDING_LIST } from "../async/promise-list.ts";
 import {
   AbortedError,
   ClosedError,
@@ -41,6 +42,8 @@ const LISTENS = /^\s*listen\b/i;
 export class OpenTransaction {
   readonly client: SessionClient;
   readonly connection: TransactionConnection;
+  /** How many lists are awaited that its function or a savepoint's has returned. */
+  awaitedLists = 0;
   #savepoints: Savepoints | undefined;
   /** Whether a statement may have taken a lock of the session. */
   #hasLocked = false;
@@ -59,6 +62,11 @@ export class OpenTransaction {
   /** With savepoints, the error of a statement that nobody awaits is no unhandled rejection. */
   get hasSavepoints(): boolean {
     return this.#savepoints !== undefined;
+  }
+
+  /** Without an asynchronous context: the savepoint whose function makes the present call, if that is known. */
+  get startingSavepoint(): Scope | undefined {
+    return this.#savepoints?.starting;
   }
 
   /**
@@ -161,12 +169,7 @@ export class OpenTransaction {
       else connection.release();
     }
     // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
-    if (command === "ROLLBACK") {
-      throw new UsageError(
-        "The transaction was rolled back, not committed: a statement in it had failed, and the " +
-          "error was caught. Use savepoint() around a statement that may fail",
-      );
-    }
+    if (command === "ROLLBACK") throw notCommitted(connection);
   }
 
   /** Rolls back. Never rejects: the caller gets the error that led to the rollback. */
@@ -180,7 +183,9 @@ export class OpenTransaction {
     const { endpoint, terms } = this.connection;
     this.connection.lose();
     const facts: ErrorFacts = { attempts: 1, endpoint: endpoint?.id };
-    if (how === "late") return tooLate(terms.timeoutMs, facts);
+    if (how === "late") {
+      return tooLate(terms.timeoutMs, facts, this.awaitedLists > 0 ? PENDING_LIST : undefined);
+    }
     return how === "aborted"
       ? new AbortedError(
         "The caller's signal fired during the transaction; nothing was committed",

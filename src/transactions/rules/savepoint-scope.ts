@@ -8,7 +8,8 @@
  * A handle is the object that statements are called on: `tx` and `inner` in `tx.savepoint((inner)
  * => …)`. The handle alone does not identify the savepoint, because both the callback and
  * concurrent code outside it may use `tx`. So `../savepoints.ts` also tracks which callback is
- * executing. Where it cannot, these rules guess.
+ * executing. Where that is not known, a call belongs to its handle's scope: a rollback that undoes
+ * it then fails that scope, and no write is lost unnoticed.
  *
  * @module
  */
@@ -19,34 +20,20 @@ export interface Scope {
   maker: Caller | undefined;
   /** `waiting`: the callback has not started. `kept`: it has ended. `undone`: rolled back. */
   state: "waiting" | "running" | "kept" | "undone";
-  /** Whether any call was made on this scope's handle. */
-  isHandleUsed: boolean;
 }
 
 /** The origin of a statement or of a `savepoint()` call. */
 export interface Caller {
   /** The scope whose handle the call was made on. */
   readonly handle: Scope;
-  /** The scope whose callback made the call. */
+  /** The scope that the call belongs to. */
   readonly scope: Scope;
-  /** Whether `scope` was chosen only because its callback had started and not yet ended. */
-  readonly isGuess: boolean;
-}
-
-/**
- * The scope that a call belongs to. A guess is dropped if the guessed callback uses its own handle:
- * a call on an outer handle then probably comes from other code.
- */
-export function ownerOf({ handle, scope, isGuess }: Caller): Scope {
-  return isGuess && scope.isHandleUsed ? handle : scope;
 }
 
 /** The scope that a call belongs to and all enclosing scopes, innermost first. */
 export function ownersOf(caller: Caller | undefined): Scope[] {
   const owners: Scope[] = [];
-  for (let next = caller; next !== undefined; next = ownerOf(next).maker) {
-    owners.push(ownerOf(next));
-  }
+  for (let next = caller; next !== undefined; next = next.scope.maker) owners.push(next.scope);
   return owners;
 }
 
@@ -59,26 +46,16 @@ export function isUndone(caller: Caller): boolean {
 }
 
 /**
- * Finds the origin of a call. Unless the executing callback is known and lies within the handle's
- * scope, the guess is the newest running savepoint within that scope.
+ * Finds the origin of a call: the executing callback if that lies within the handle's scope, and
+ * otherwise the handle's scope.
  *
  * @param given the scope whose handle the call was made on
- * @param resumed the executing callback, if it is known: from the asynchronous context, or because
- *   the callback has just started or just received a result
- * @param running the savepoints whose callbacks have started and not ended, the newest last
+ * @param executing the scope whose callback made the call, if it is known
  */
-export function callerOf(
-  given: Scope,
-  resumed: Caller | undefined,
-  running: readonly Scope[],
-): Caller {
+export function callerOf(given: Scope, executing: Scope | undefined): Caller {
   const handle = nearestRunning(given);
-  if (resumed) {
-    const scope = nearestRunning(resumed.scope);
-    if (isInside(scope, handle)) return { handle, scope, isGuess: resumed.isGuess };
-  }
-  const inner = running.findLast((scope) => isInside(scope, handle));
-  return { handle, scope: inner ?? handle, isGuess: true };
+  const scope = executing ? nearestRunning(executing) : handle;
+  return { handle, scope: isInside(scope, handle) ? scope : handle };
 }
 
 /**

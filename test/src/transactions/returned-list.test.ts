@@ -1,62 +1,53 @@
-/** How long the list of an async function delays the commit. */
+/** The list of an async function is awaited until the transaction's deadline. */
 
-import process from "node:process";
-import { setImmediate } from "node:timers/promises";
-import { expect, expectTypeOf, onTestFinished, test } from "vitest";
-import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { expect, expectTypeOf, test } from "vitest";
 import type { Transaction } from "../../../mod.ts";
-import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
-import { virtualRuntime } from "../../support/virtual.ts";
 import { next, soloStage, sqlError } from "../../support/stage/mod.ts";
 
 const INSERT = "insert into t values (1)";
 
-test.each([[60_000, 1_000], [400, 100]])(
-  "with a timeout of %i ms, a promise that waits for the commit delays it by %i ms",
-  async (timeoutMs, delayMs) => {
+type Run = (tx: Transaction, work: (tx: Transaction) => Promise<unknown>) => Promise<unknown>;
+
+const PLACES = Object.entries<Run>({
+  "a transaction": (tx, work) => work(tx),
+  "a savepoint": (tx, work) => tx.savepoint(work),
+});
+
+test.each(PLACES)("%s waits for a statement that follows a long pause", async (_, run) => {
+  const { db, clock } = soloStage();
+  let isWritten = false;
+  await clock.runUntil(
+    db.transaction((tx) =>
+      run(tx, async (own) =>
+        [0, 8_000].map(async (pauseMs) => {
+          await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+          await own.query(INSERT);
+          isWritten = pauseMs > 0;
+        }))
+    ),
+  );
+  expect(isWritten).toBe(true);
+});
+
+test.each(PLACES)(
+  "in %s, a promise that waits for the commit fails it, with advice",
+  async (_, run) => {
     const { db, clock } = soloStage();
-    const list = [new Promise(() => {})];
-    let returnedAt = 0;
-    const committed = db.transaction(async (tx) => {
-      await tx.query(INSERT);
-      returnedAt = clock.now();
-      return list;
-    }, { timeoutMs });
-    expect(await clock.runUntil(committed)).toBe(list);
-    expect(clock.now() - returnedAt).toBeCloseTo(delayMs, -2);
+    const outcome = db.transaction((tx) =>
+      run(tx, async (own) => [own.query(INSERT), new Promise(() => {})])
+    );
+    await expect(clock.runUntil(outcome)).rejects.toMatchObject({
+      code: "DEADLINE",
+      executed: "no",
+      message: expect.stringContaining("return it in an object"),
+    });
   },
 );
 
-test("a promise that is left behind gets a warning, also beside an observer", async () => {
-  const lines: string[] = [];
-  const runtime = { ...virtualRuntime(), warn: (line: string) => void lines.push(line) };
-  const endpoints = [{ id: "a", role: "primary", connector: scripted() }] as const;
-  const db = createHoldfastOn(runtime, { endpoints, observer: () => {} });
-  void await runtime.clock.runUntil(db.transaction(async (tx) => [tx.query(INSERT)]));
-  expect(lines).toEqual([]);
-  void await runtime.clock.runUntil(db.transaction(async () => [new Promise(() => {})]));
-  expect(lines).toEqual([expect.stringContaining("Promise.all(list)")]);
-});
-
-test.each<[string, (late: Promise<unknown>) => unknown, string[]]>([
-  ["is an unhandled rejection", () => {}, ["CLOSED"]],
-  ["goes only to a later catch()", (late) => late.catch(String), []],
-  ["goes only to a later await", (late) => (async () => await late)().catch(String), []],
-  ["goes only to a later allSettled()", (late) => Promise.allSettled([late]), []],
-])("the error of a promise that is left behind %s", async (_, handle, expected) => {
-  const unhandled: unknown[] = [];
-  const listener = (error: { code: string }) => unhandled.push(error.code);
-  process.on("unhandledRejection", listener);
-  onTestFinished(() => void process.off("unhandledRejection", listener));
+test("a promise in an object outlasts the transaction", async () => {
   const { db, clock } = soloStage();
-  const service = new Promise<void>((resolve) => clock.after(6_000, resolve));
-  const [late] = await clock.runUntil(
-    db.transaction(async (tx) => [service.then(() => tx.query(INSERT))] as const),
-  );
-  void handle(late);
-  await clock.runUntil(service);
-  await setImmediate();
-  expect(unhandled).toEqual(expected);
+  const value = [{ promise: new Promise(() => {}) }];
+  expect(await clock.runUntil(db.transaction(async () => value))).toBe(value);
 });
 
 test("a result of the type any is no list, and a generic list keeps its type", () => {
@@ -69,7 +60,7 @@ test("a result of the type any is no list, and a generic list keeps its type", (
   expectTypeOf(() => all(() => [Promise.resolve(1)])).returns.resolves.toEqualTypeOf<number[]>();
 });
 
-test("a list is awaited for as long as its statements go on", async () => {
+test("a late failure in the list rolls back", async () => {
   const { db, clock, a } = soloStage();
   const outcome = db.transaction(async (tx) =>
     [1, 2, 3, 4].map(async (n) => {
@@ -79,14 +70,6 @@ test("a list is awaited for as long as its statements go on", async () => {
     })
   );
   await expect(clock.runUntil(outcome)).rejects.toMatchObject({ sqlState: "23505" });
-});
-
-test("a failure rolls back, also beside a promise that never settles", async () => {
-  const { db, clock } = soloStage();
-  const outcome = db.transaction(async (
-    tx,
-  ) => [new Promise(() => {}), tx.sql`select ${undefined}`]);
-  await expect(clock.runUntil(outcome)).rejects.toMatchObject({ code: "PARAMETER" });
 });
 
 test("an abort during the wait commits nothing", async () => {

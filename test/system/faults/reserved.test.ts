@@ -115,7 +115,7 @@ describe.skipIf(missing)(`a reserved connection to a real PostgreSQL ${missing ?
     expect(connection.transactionState).toBe("open");
     await expect(connection.query("select 1/0")).rejects.toMatchObject({ code: "QUERY" });
     expect(connection.transactionState).toBe("failed");
-    expect((await connection.query("commit")).command).toBe("ROLLBACK");
+    await expect(connection.query("commit")).rejects.toMatchObject({ code: "USAGE" });
     expect(connection.transactionState).toBe("idle");
     expect((await connection.query("select pg_backend_pid() as pid")).rows)
       .toEqual([{ pid: connection.processId }]);

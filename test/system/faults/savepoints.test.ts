@@ -2,7 +2,10 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, expect, test } from "vitest";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { webRuntime } from "../../../adapters/shared/runtimes/web.ts";
 import type { Transaction } from "../../../mod.ts";
+import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { oneServer } from "./one-server.ts";
 
@@ -25,7 +28,7 @@ function gate(): { readonly open: () => void; readonly passed: Promise<void> } {
 }
 
 describe.skipIf(missing)(`savepoints ${missing ?? ""}`, () => {
-  const { sql, holdfast } = oneServer("create table item (id int primary key)");
+  const { sql, url, holdfast } = oneServer("create table item (id int primary key)");
   beforeEach(() => sql("truncate item"));
   const stored = async () =>
     (await sql("select id from item order by id")).map(({ id }) => Number(id));
@@ -219,5 +222,85 @@ describe.skipIf(missing)(`savepoints ${missing ?? ""}`, () => {
     await expect(all).rejects.toThrow("not valid");
     await db.query("insert into item values (9)");
     expect(await stored()).toEqual([9]);
+  });
+
+  describe("without AsyncLocalStorage", () => {
+    async function transaction(work: (tx: Transaction) => Promise<unknown>): Promise<unknown> {
+      await using db = createHoldfastOn({ ...webRuntime, asyncLocal: () => undefined }, {
+        endpoints: [{ id: "a", connector: postgres(url()) }],
+        alerts: false,
+      });
+      return await db.transaction(work);
+    }
+
+    test.each([
+      ["its own tx", "a later turn"],
+      ["its own tx", "the same turn"],
+      ["the outer tx", "a later turn"],
+      ["the outer tx", "the same turn"],
+    ])(
+      "a savepoint that uses %s undoes no write that other code made in %s",
+      async (which, when) => {
+        const [begun, written] = [Promise.withResolvers<void>(), gate()];
+        const all = transaction((tx) =>
+          Promise.all([
+            tx.savepoint(async (own) => {
+              await add(which === "its own tx" ? own : tx, 1);
+              begun.resolve();
+              await written.passed;
+              fail();
+            }).catch(ignore),
+            begun.promise.then(() => when === "a later turn" ? nextTurn() : undefined)
+              .then(() => add(tx, 2)).then(written.open),
+          ])
+        );
+        await expect(all).rejects.toMatchObject({ code: "USAGE", executed: "no" });
+        expect(await stored()).toEqual([]);
+      },
+    );
+
+    test("savepoints that use their own tx nest, and run side by side", async () => {
+      await transaction((tx) =>
+        Promise.allSettled([1, 2].map((id) =>
+          tx.savepoint(async (own) => {
+            await add(own, id);
+            await nextTurn();
+            await own.savepoint((inner) => add(inner, id + 10).then(fail)).catch(ignore);
+            await own.savepoint((inner) => add(inner, id + 20));
+            if (id === 1) fail();
+          })
+        ))
+      );
+      expect(await stored()).toEqual([2, 22]);
+    });
+
+    test("calls on the outer tx before the first await belong to the savepoint", async () => {
+      await transaction(async (tx) => {
+        await tx.savepoint(async () => {
+          await Promise.all([
+            add(tx, 1),
+            tx.sql`insert into item values (2)`,
+            add(tx, 3),
+            tx.savepoint((inner) => add(inner, 4)),
+          ]);
+          fail();
+        }).catch(ignore);
+        await add(tx, 5);
+      });
+      expect(await stored()).toEqual([5]);
+    });
+
+    test("later statements on the outer tx work, unless a rollback undoes a write of theirs", async () => {
+      await transaction(async (tx) => {
+        await tx.savepoint(() => add(tx, 1).then(() => add(tx, 2)));
+        await tx.savepoint(() => tx.query("table item").then(() => add(tx, 1))).catch(ignore);
+      });
+      await expect(
+        transaction((tx) =>
+          tx.savepoint(() => add(tx, 3).then(() => add(tx, 4)).then(fail)).catch(ignore)
+        ),
+      ).rejects.toThrow("inside it use its own tx");
+      expect(await stored()).toEqual([1, 2]);
+    });
   });
 });

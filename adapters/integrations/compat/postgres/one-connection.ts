@@ -11,8 +11,11 @@ import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
 import { SessionState } from "./session-state.ts";
 
-export function reserveOn(session: Session): Promise<ReservedConnection> {
-  return session.reserve({ timeoutMs: timeoutOf(session), idleTimeoutMs: 0 });
+export async function reserveOn(session: Session): Promise<ReservedConnection> {
+  const connection = await session.reserve({ timeoutMs: timeoutOf(session), idleTimeoutMs: 0 });
+  const host = connection["~transferHost"];
+  if (host.kind === "reserved") host.owner.rejectsFailedCommit = false;
+  return connection;
 }
 
 /** Without the reset, what functions have left in the session stays, as after a usual call. Only on a tag's own client. */

@@ -41,6 +41,10 @@ export function createQuery(place: Place, parts: QueryParts): PromiseLike<unknow
   return new Query(place, parts) as PromiseLike<unknown>;
 }
 
+export function isQuery(value: unknown): value is PromiseLike<unknown> {
+  return value instanceof Query;
+}
+
 const USE_COPY = 'Use copyFrom() and copyTo() of "holdfast/copy"';
 
 class Query {

@@ -14,6 +14,7 @@ import {
 import { leftOut, timeoutOf } from "../statements.ts";
 import { PostgresError, rethrow } from "./errors.ts";
 import type { Instance } from "./instance.ts";
+import { resultOfWork } from "./returned-list.ts";
 import { tagOf } from "./tag.ts";
 import type { ISql } from "./types.ts";
 
@@ -76,7 +77,7 @@ class Scopes {
     this.#instance = instance;
   }
 
-  /** The result is in an object, because holdfast would await the promises in a list. */
+  /** The result is in an object, because holdfast would await a list again, by its own rules. */
   async run(
     on: Transaction | ReservedConnection,
     work: Work,
@@ -99,7 +100,7 @@ class Scopes {
     });
     try {
       const returned = work(Object.assign(sql, { savepoint, prepare }));
-      const value = await (Array.isArray(returned) ? Promise.all(returned) : returned);
+      const value = await resultOfWork(returned, on);
       if (errors.length > 0) throw errors[0];
       return { value };
     } catch (error) {

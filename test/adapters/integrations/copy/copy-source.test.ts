@@ -42,12 +42,12 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
     async function* rows() {
       for await (const line of reader) yield [line, null];
     }
-    const [copying] = await db.transaction(async (tx) => {
+    const { copying } = await db.transaction(async (tx) => {
       await tx.query("lock t");
       const blocked = copyFrom(db, T, wrap(rows()));
       await servers.waitsFor("relation");
       input.write("1\n2\n");
-      return [blocked];
+      return { copying: blocked };
     });
     await until(() => reader.listenerCount("line") > 0, { what: "the first read" });
     input.end("3\n");
@@ -64,12 +64,12 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
         yield line;
       }
     }
-    const [copying] = await db.transaction(async (tx) => {
+    const { copying } = await db.transaction(async (tx) => {
       await tx.query("lock t");
       const blocked = copyFrom(db, IN, data());
       await servers.kill("relation");
       expect(Math.round(given / 1024)).toBe(64);
-      return [blocked];
+      return { copying: blocked };
     });
     expect(await copying).toMatchObject({ rowsAffected: 50_001 });
   });

@@ -347,11 +347,11 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
 
   test("FROM is retried until its data is sent, and is ambiguous only during its commit", async () => {
     await using db = servers.open();
-    const [retried] = await db.transaction(async (tx) => {
+    const { retried } = await db.transaction(async (tx) => {
       await tx.query("lock t");
       const copying = copyFrom(db, IN, lines(3));
       await servers.kill("relation");
-      return [copying];
+      return { retried: copying };
     });
     expect(await retried).toMatchObject({ rowsAffected: 3 });
     await expect(copyFrom(db, "copy slow from stdin", "1\n", { timeoutMs: 300 })).rejects

@@ -148,11 +148,11 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
   test("is retried until its first row, and never after", async () => {
     await using db = servers.open();
     const rows = db.stream(`${ENDLESS} from (select count(*) from t) locked`);
-    const [first] = await db.transaction(async (tx) => {
+    const { first } = await db.transaction(async (tx) => {
       await tx.query("lock t");
       const asked = rows.next();
       await servers.kill("relation");
-      return [asked];
+      return { first: asked };
     });
     expect((await first)?.value).toMatchObject({ id: 1 });
     await rows.next();
