@@ -23,6 +23,7 @@ import { type Call, timeoutOf } from "../call/prepare-operation.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
+import { refuseSessionState } from "../call/refuse-session-state.ts";
 import { MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import {
   parseOutcome,
@@ -51,6 +52,7 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
   const { client } = scope;
   const plan = planFor(client.plans, call.text, client.dialect);
   if (!carriesToken(client, plan, call)) return await query<R>(scope, call);
+  refuseSessionState(plan, call);
   const fingerprints = call.token.kind === "chosen"
     ? fingerprintsOf(client, "statement", [call], call)
     : [];

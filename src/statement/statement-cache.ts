@@ -35,7 +35,7 @@ export interface Plan extends SessionAnalysis {
   readonly calls?: readonly string[] | undefined;
   /** Set if the text needs a session that lasts, for all of its effect or a part. */
   readonly loss?: SessionLoss | undefined;
-  /** The error message if the text cannot run in a call of its own: nothing of its effect would remain. */
+  /** The error message if the text cannot run in a call of its own: nothing of its effect would remain, or not its lock. */
   readonly refusal?: string | undefined;
   /** How the text begins, ends or needs transactions, if it may. */
   readonly control?: TransactionControl | undefined;

@@ -90,11 +90,6 @@ export async function runOnOwnConnection<T>(
 /** Throws for a statement whose session state would be lost with its connection. */
 function refuseStatement(plan: Plan): void {
   if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
-  if (plan.session?.some(({ leaves }) => leaves === "lock") === true) {
-    throw new UsageError(
-      "A lock of the session would outlast this statement: run it on db.reserve()",
-    );
-  }
 }
 
 /** One attempt: BEGIN, the transfer, and COMMIT unless it was stopped. */

@@ -17,8 +17,10 @@ import { Failure, type ServerReport } from "../../../src/model/failure.ts";
 import { FAILURE } from "../../../src/outcomes/error-details.ts";
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
+import { controlsTransaction, LONE_CONTROL } from "../../shared/query-builders/lone-statement.ts";
 import { isTransactionOrReserved } from "../../shared/query-builders/session.ts";
 
+export { controlsTransaction };
 export { timeoutOf } from "../../shared/query-builders/session.ts";
 
 /** Throws the server's error for several statements in the extended protocol. holdfast would send them as a script. */
@@ -28,17 +30,9 @@ export function refuseScript({ classification }: Plan): void {
   throw new QueryError(message, "42601", { severity: "ERROR", routine: "exec_parse_message" });
 }
 
-/** Whether a statement begins or ends a transaction that goes beyond its text. */
-export function controlsTransaction({ control, classification }: Plan): boolean {
-  return control !== undefined &&
-    (control.leavesOpen || control.endsOther && classification.intent === "transaction");
-}
-
 /** Throws if a statement needs its connection for longer than it runs. */
 export function refuseSessionUse(plan: Plan, advice: string): void {
-  const problem = controlsTransaction(plan)
-    ? "A single statement cannot begin or end a transaction: the next may run on another connection"
-    : plan.loss?.[0];
+  const problem = controlsTransaction(plan) ? LONE_CONTROL : plan.loss?.[0];
   if (problem !== undefined) throw new UsageError(`${problem}. ${advice}`);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Implements Kysely's `DatabaseConnection`. Kysely acquires such an object for every statement, so a real connection is
  * reserved only when a statement needs session state, such as a transaction, a lock or a setting. Until then, each
- * statement is routed and retried independently.
+ * statement is routed and retried independently. A statement that needs such state and has its connection alone is refused.
  *
  * @module
  */
@@ -19,7 +19,13 @@ import {
 import { stream } from "../../../src/streaming/stream.ts";
 import { beginsQuery } from "../../../src/statement/keywords.ts";
 import { firstWord } from "../../../src/statement/lexer.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { PgTypes } from "../../shared/postgres/types/pg-values.ts";
+import {
+  kyselyAdvice,
+  loneProblem,
+  ReleaseCheck,
+} from "../../shared/query-builders/lone-statement.ts";
 import {
   columnParsers,
   parametersOf,
@@ -28,6 +34,7 @@ import {
   rowsOf,
 } from "../../shared/query-builders/pg-rows.ts";
 import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
+import { purposeOf } from "./purpose.ts";
 import { type ConvertibleResult, mysqlResult, pgResult } from "./results.ts";
 
 /**
@@ -54,8 +61,13 @@ export class HoldfastConnection implements DatabaseConnection {
   #reserved: Promise<ReservedConnection> | undefined;
   /** Cancels the statement that is running, if Kysely was given a signal for it. */
   #running: AbortController | undefined;
+  /** The options with which Kysely has asked for this connection. */
+  readonly #acquiredWith: object | undefined;
+  /** Set where only the release shows whether a statement had the connection alone. */
+  #releaseCheck: ReleaseCheck | undefined;
 
-  constructor(session: () => Session, types: PgTypes | undefined) {
+  constructor(session: () => Session, types: PgTypes | undefined, options: object | undefined) {
+    this.#acquiredWith = options;
     this.#session = session;
     this.#types = types;
   }
@@ -86,7 +98,8 @@ export class HoldfastConnection implements DatabaseConnection {
       }
       if (result === undefined) {
         if (ADVISORY_LOCK_CALL.test(sql)) how = { ...how, timeoutMs: MAX_TIMEOUT_MS };
-        result = await (await this.#reserve()).query<never>(sql, params, how);
+        if (this.#reserved === undefined) this.#refuseIfAlone(session["~planOf"](sql), options);
+        result = await this.#runReserved(sql, params, how);
       }
       return isMysql
         ? mysqlResult<R>(result)
@@ -94,6 +107,30 @@ export class HoldfastConnection implements DatabaseConnection {
     } finally {
       this.#running = undefined;
     }
+  }
+
+  /** Throws if the release would end what the statement is sent for. */
+  #refuseIfAlone(plan: Plan, options: object | undefined): void {
+    const problem = loneProblem(plan);
+    if (problem === undefined || this.isMigrating) return;
+    const purpose = purposeOf(this.#acquiredWith, options);
+    if (purpose === "statement") throw new UsageError(`${problem}. ${adviceFor(plan)}`);
+    if (purpose === "unknown") this.#releaseCheck = new ReleaseCheck(adviceFor);
+  }
+
+  async #runReserved(
+    text: string,
+    params: readonly unknown[],
+    options: QueryOptions,
+  ): Promise<Result<never>> {
+    const reserved = await this.#reserve();
+    const send = () => reserved.query<never>(text, params, options);
+    if (!this.#releaseCheck) return await send();
+    return await this.#releaseCheck.run(this.#session()["~planOf"](text), send, (result) => ({
+      rows: result.rows,
+      count: result.rowsAffected,
+      query: async (question) => (await reserved.query(question)).rows,
+    }));
   }
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */
@@ -124,6 +161,7 @@ export class HoldfastConnection implements DatabaseConnection {
     { sql, parameters }: CompiledQuery,
     size: number,
   ): AsyncGenerator<QueryResult<R>> {
+    this.#releaseCheck = undefined;
     const reserved = await this.#reserved;
     // Other statements can run in the loop only if the transaction began before the stream.
     const begins = reserved?.transactionState === "idle";
@@ -154,6 +192,7 @@ export class HoldfastConnection implements DatabaseConnection {
   }
 
   async begin({ isolationLevel, accessMode }: TransactionSettings): Promise<void> {
+    this.#releaseCheck = undefined;
     const reserved = await this.#reserve(accessMode === "read only");
     const level = isolationLevel === undefined ? "" : ` isolation level ${isolationLevel}`;
     const access = accessMode === undefined ? "" : ` ${accessMode}`;
@@ -169,13 +208,7 @@ export class HoldfastConnection implements DatabaseConnection {
   async commit(): Promise<void> {
     const reserved = await this.#reserved;
     const limit = this.isMigrating ? { timeoutMs: timeoutOf(this.#session()) } : undefined;
-    const result = await reserved?.query("commit", undefined, limit);
-    // If a statement in the transaction failed, PostgreSQL responds to COMMIT with the tag ROLLBACK and no error.
-    if (result?.command !== "ROLLBACK") return;
-    throw new UsageError(
-      "The transaction was rolled back, not committed: a statement in it had failed, and the error was not " +
-        "rethrown. Use a savepoint around what may fail",
-    );
+    await reserved?.query("commit", undefined, limit);
   }
 
   /**
@@ -206,6 +239,7 @@ export class HoldfastConnection implements DatabaseConnection {
   release(): void {
     void this.#reserved?.then((reserved) => reserved.release());
     this.#reserved = undefined;
+    this.#releaseCheck?.throwIfUnused();
   }
 
   #reserve(readOnly: boolean = false): Promise<ReservedConnection> {
@@ -215,6 +249,10 @@ export class HoldfastConnection implements DatabaseConnection {
     reserved.catch(() => this.#reserved = undefined);
     return reserved;
   }
+}
+
+function adviceFor(plan: Plan): string {
+  return `With Kysely, ${kyselyAdvice(plan)}`;
 }
 
 /** Whether the statement is a query that a cursor can run in a read-only transaction. */

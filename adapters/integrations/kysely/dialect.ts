@@ -41,6 +41,9 @@ export interface HoldfastDialectOptions {
  * therefore be created once at module level, and its reads see the writes that other libraries made in the same
  * session.
  *
+ * A statement that needs a session, such as an advisory lock or a `set`, is refused unless it runs in
+ * `kysely.connection()` or in a transaction.
+ *
  * The migrations of Kysely's `Migrator` have no default timeout. A session's `timeoutMs` applies to each statement.
  *
  * `kysely.destroy()` leaves the holdfast client open. Close the client with `db.close()`.

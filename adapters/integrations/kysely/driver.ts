@@ -30,9 +30,9 @@ export class HoldfastDriver implements Driver {
   async init(): Promise<void> {}
 
   /** Returns a lazy connection object. No pooled connection is acquired until a statement runs. */
-  acquireConnection(): Promise<HoldfastConnection> {
+  acquireConnection(options?: object): Promise<HoldfastConnection> {
     const types = this.#types ?? connectorTypes(this.#session());
-    return Promise.resolve(new HoldfastConnection(this.#session, types));
+    return Promise.resolve(new HoldfastConnection(this.#session, types, options));
   }
 
   beginTransaction(connection: HoldfastConnection, settings: TransactionSettings): Promise<void> {
@@ -71,6 +71,7 @@ export class HoldfastDriver implements Driver {
   }
 
   releaseConnection(connection: HoldfastConnection): Promise<void> {
+    // Kysely awaits this call, so an error that it throws is the statement's.
     connection.release();
     return Promise.resolve();
   }

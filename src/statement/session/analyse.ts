@@ -14,6 +14,7 @@ import { wordAt } from "../span.ts";
 import { splitStatements } from "../statements.ts";
 import { readChanges } from "./changes.ts";
 import { findLeft, readSteps } from "./left-to-others.ts";
+import { readLocks } from "./locks.ts";
 import { readSessionUse } from "./session-state.ts";
 import {
   type Left,
@@ -47,8 +48,8 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
   if (intent === "read") return {};
   const complete = scanned.complete && !escaped;
   const mayUse = leavesState || intent === "session" || MEMORY[dialect].test(text);
-  const uses = mayUse ? spans.map((span) => readSessionUse(span, text, dialect)) : [];
-  const session = complete && uses.some((use) => use.leaves ?? use.reads) ? uses : undefined;
+  const uses = mayUse ? readUses(text, reading, dialect) : [];
+  const session = complete && uses.some(usesSession) ? uses : undefined;
   const isPlain = !mayUse && intent === "write" && spans.length === 1 &&
     !reading.calls[0]?.includes("set_config");
   if (dialect === "mysql" || isPlain) return { session };
@@ -72,6 +73,17 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
     left,
     leftIfEscaped: escaped ? analyseSession(text, escaped, dialect).left : undefined,
   };
+}
+
+function readUses(text: string, { spans, calls }: Reading, dialect: Dialect): SessionUse[] {
+  return spans.map((span, i) => ({
+    ...readSessionUse(span, text, dialect),
+    ...readLocks(span, calls[i] ?? [], text, dialect),
+  }));
+}
+
+function usesSession({ leaves, reads, locks, unlocks }: SessionUse): boolean {
+  return (leaves ?? reads ?? locks ?? unlocks) !== undefined;
 }
 
 const NONE: readonly SessionChange[] = [];

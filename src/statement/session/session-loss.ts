@@ -3,24 +3,45 @@
  * that its caller relies on, or would read another caller's state.
  *
  * A text may use what it sets itself: `set statement_timeout = 0; create index …`. State that nothing after it
- * in the text uses is lost. The text is refused only if that state is its whole effect.
+ * in the text uses is lost. The text is refused only if that state is its whole effect, or is a lock: its
+ * caller would go on as the lock's owner.
  *
  * @module
  */
 
 import type { Dialect } from "../../model/statement.ts";
+import { isTry } from "./locks.ts";
 import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";
 
 /** What is wrong with a text, and what to do instead. */
 export type SessionLoss = readonly [problem: string, advice: string];
 
 /**
- * The message if a text cannot run in a call of its own: its whole effect would be lost, or it would read another caller's
+ * The message if a text cannot run in a call of its own: its whole effect or its lock would be lost, or it would read another caller's
  * state. `undefined`: it runs, and what it leaves ends with the call.
  */
 export function refusalOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
-  const loss = uses.some(({ works }) => works) ? borrowedBy(uses) : lossOf(uses, dialect);
+  const loss = uses.some(({ works }) => works)
+    ? borrowedBy(uses) ?? lostLock(uses, dialect)
+    : lossOf(uses, dialect);
   return loss?.join(". ");
+}
+
+/**
+ * A lock that the text does not release. One that a statement only waits for is not lost if the text goes on to work under
+ * it: `select pg_advisory_lock(1); update …`.
+ */
+function lostLock(uses: readonly SessionUse[], dialect: Dialect): SessionLoss | undefined {
+  let lost: string | undefined, awaited: string | undefined;
+  for (const { locks, unlocks, works } of uses) {
+    if (unlocks) lost = undefined;
+    if (unlocks || works) awaited = undefined;
+    if (locks === undefined) continue;
+    if (works || isTry(locks)) lost ??= locks;
+    else awaited = locks;
+  }
+  const by = lost ?? awaited;
+  return by === undefined ? undefined : wordedState(by, "lock", dialect);
 }
 
 /** State that is read before the text itself can have made it. */
@@ -38,8 +59,11 @@ function borrowedBy(uses: readonly SessionUse[]): SessionLoss | undefined {
 
 /** Any state that would be lost, or read from another caller; `undefined`: there is none. */
 export function lossOf(uses: readonly SessionUse[], dialect: Dialect): SessionLoss | undefined {
-  const borrowed = borrowedBy(uses);
-  if (borrowed) return borrowed;
+  return borrowedBy(uses) ?? unusedState(uses, dialect) ?? lostLock(uses, dialect);
+}
+
+/** State that nothing after it in the text uses. */
+function unusedState(uses: readonly SessionUse[], dialect: Dialect): SessionLoss | undefined {
   let pending: SessionUse | undefined;
   let hasWorked = false;
   for (const use of uses) {

@@ -10,6 +10,7 @@ import { isWriteVerb } from "../keywords.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { stateOf } from "../functions/effects.ts";
 import { createsTemporary, isHeld, queryIn, selectsIntoTemporary } from "./clauses.ts";
+import { UNLOCKS } from "./locks.ts";
 import { mayWrite } from "./may-write.ts";
 import { readMysqlSet, readMysqlVariables } from "./mysql-variables.ts";
 import { namesTable } from "../intent/sources.ts";
@@ -110,7 +111,6 @@ function readMysqlShow(span: Span): SessionUse {
     : WORKS;
 }
 
-const UNLOCKS = /^(?:pg_advisory_unlock(?:_shared|_all)?|release_lock|release_all_locks)$/;
 /** Functions that make a query no more than its lock: they convert the lock's result, or name its session. */
 const BESIDE_LOCK =
   /^(?:coalesce|ifnull|nullif|if|convert|bool_and|bool_or|pg_backend_pid|connection_id)$/;

@@ -30,6 +30,10 @@ export interface SessionUse {
   readonly isCall?: true;
   /** Whether the statement has an effect or a result besides the state that it leaves. */
   readonly works: boolean;
+  /** The function by which it takes a lock of the session, anywhere in it, if it releases none. */
+  readonly locks?: string;
+  /** Whether it calls a function that releases such a lock. */
+  readonly unlocks?: true;
 }
 
 /** An argument of `set_config`: a literal, the index of a parameter, or `undefined` for an expression. */

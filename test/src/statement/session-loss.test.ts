@@ -51,6 +51,41 @@ describe("a standalone statement", () => {
     "select pg_advisory_lock(1), next_job()",
     "select * from pg_advisory_lock(1), next_job()",
     "insert into t values (1); select pg_advisory_lock(1)",
+    '/* job */ select id from jobs where pg_catalog."pg_try_advisory_lock_shared"(id)',
+    "select id from jobs join queues on pg_try_advisory_lock(id) order by 1",
+    "select id from jobs group by id having pg_try_advisory_lock(id)",
+    "update jobs set done = true returning pg_try_advisory_lock(id)",
+    "select set_config('a.b', pg_try_advisory_lock(1)::text, true), id from jobs",
+    "create table claimed as select id from jobs where pg_try_advisory_lock(id)",
+    "copy (select id from jobs where pg_try_advisory_lock(id)) to stdout",
+    "explain analyze select pg_advisory_lock(1)",
+    "call claim(pg_try_advisory_lock(1))",
+    "do $$ begin perform pg_advisory_lock(1); end $$",
+    "do 'begin perform pg_advisory_lock(hashtext(''a'')); end'",
+    "select id from jobs where pg_try_advisory_lock(id); insert into log values (1)",
+    "select pg_try_advisory_lock(1); insert into log values (1)",
+    "insert into t values (1); select pg_advisory_lock(1); set a = 1",
+  ])("is refused if its lock would be lost: %s", (text) => {
+    expect(refusalOf(text)).toContain("takes a lock that would end with this call");
+    expect(lossOf(text)).toBeDefined();
+  });
+
+  test.each([
+    "select id from jobs where pg_try_advisory_xact_lock(id) limit 1",
+    "select pg_advisory_unlock(id) from jobs where pg_try_advisory_lock(id)",
+    "update jobs set n = 1 where pg_try_advisory_lock(id); select pg_advisory_unlock_all()",
+    "select pg_advisory_lock(1); update t set a = 1",
+    "do $$ begin perform pg_advisory_lock(1); delete from t; perform pg_advisory_unlock(1); end $$",
+    "do $$ begin raise notice 'pg_advisory_lock(1)'; /* pg_advisory_lock(1) */ end $$",
+    "explain select id from jobs where pg_try_advisory_lock(id)",
+    "create view v as select id from jobs where pg_try_advisory_lock(id)",
+    "create function f() returns void language sql as 'select pg_advisory_lock(1)'",
+    "select 'pg_try_advisory_lock(1)' from jobs -- pg_advisory_lock(1)",
+  ])("runs if it leaves its caller no lock to rely on: %s", (text) => {
+    expect(refusalOf(text)).toBeUndefined();
+  });
+
+  test.each([
     "listen news; insert into t values (1)",
     "insert into t values (1); listen news",
     "insert into t values (1); prepare p as select 1",
@@ -92,8 +127,11 @@ describe("a standalone statement", () => {
     ["select count(*) into @n from t", true],
     ["set @a = 1, sql_mode = ''", true],
     ["create temporary table t select * from u", true],
-    ["update jobs set worker = 1 where get_lock(id, 0)", false],
-    ["select id from jobs where get_lock(id, 0)", false],
+    ["update jobs set worker = 1 where get_lock(id, 0)", true],
+    ["select id from jobs where GET_LOCK(id, 0)", true],
+    ["do get_lock('x', 1)", true],
+    ["set @got = get_lock('x', 1)", true],
+    ["select release_lock(id) from jobs where get_lock(id, 0)", false],
     ["insert into t values (1); create temporary table u (a int)", false],
     ["insert into t values (1); lock tables t write", false],
     ["insert into temp values (@a := 1)", false],
@@ -179,7 +217,6 @@ describe("detection of SQL that needs a persistent session", () => {
     "create table t (pg_template int, temp text)",
     "create table temp_orders (id int)",
     "declare c cursor for select 1",
-    "do $$ begin perform pg_advisory_lock(1); end $$",
     "select pg_listening_channels()",
   ])("reports no loss for %s", (text) => {
     expect(lossOf(text)).toBeUndefined();

@@ -18,8 +18,7 @@ if (missing) console.error(missing);
 const LEAVES = [
   ["set_config()", "select set_config('search_path', '', false)"],
   ["SET", "set app.tenant = 'A'"],
-  ["pg_try_advisory_lock()", "select pg_try_advisory_lock(42)"],
-  ["pg_try_advisory_lock()", "insert into users select 1 where pg_try_advisory_lock(42)"],
+  ["pg_advisory_lock()", "select pg_advisory_lock(42)"],
   ["LISTEN", "listen news"],
   ["CREATE TEMPORARY …", "create temp table work (a int)"],
 ] as const;
@@ -135,8 +134,10 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
       });
     });
 
-    test("a write that takes a session advisory lock runs only in session mode", async () => {
-      const written = holdfast().query("insert into users select 1 where pg_try_advisory_lock(42)");
+    test("a transaction whose write takes a session advisory lock runs only in session mode", async () => {
+      const written = holdfast().transaction((tx) =>
+        tx.query("insert into users select 1 where pg_try_advisory_lock(42)")
+      );
       const outcome = await written.catch((error: unknown) => error);
       expect(outcome).toMatchObject(mode === "session" ? { rowsAffected: 1 } : { code: "USAGE" });
       expect(await leftovers()).toEqual([CLEAN, CLEAN, CLEAN, CLEAN]);

@@ -29,7 +29,6 @@ describe.skipIf(missing)(`session state on a pooled connection ${missing ?? ""}`
     "prepare own as select 1",
     "create temp table stage (a int)",
     "declare held cursor with hold for select 1",
-    "select pg_advisory_lock(1)",
   ])("%s does not outlive a script, batch or transaction that also writes", async (text) => {
     const db = holdfast();
     for (const texts of [[text, WRITE], [WRITE, text]]) {
@@ -57,15 +56,21 @@ describe.skipIf(missing)(`session state on a pooled connection ${missing ?? ""}`
     expect(await left(db)).toEqual(NOTHING);
   });
 
+  test("a transaction's advisory lock is released before the transaction returns", async () => {
+    const db = holdfast();
+    await db.transaction((tx) => [tx.query(WRITE), tx.query("select pg_advisory_lock(1)")]);
+    expect(await left(db)).toEqual(NOTHING);
+  });
+
   test("a batch's advisory lock is released before the batch returns", async () => {
     const db = holdfast();
-    await db.batch([SLOW_END, "select pg_advisory_lock(1)"]);
+    await db.batch(["select pg_advisory_lock(1)", SLOW_END]);
     expect(await left(db)).toEqual(NOTHING);
   });
 
   test("a query's advisory lock is released before the query returns", async () => {
     const db = holdfast();
-    await db.query(`${SLOW_END}; select pg_advisory_lock(1)`);
+    await db.query(`select pg_advisory_lock(1); ${SLOW_END}`);
     expect(await left(db)).toEqual(NOTHING);
   });
 });

@@ -22,7 +22,7 @@ import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statemen
 import { clientOf, URL_PARTS } from "./clients.ts";
 import { queryOptions, watchedForDrizzle } from "./drizzle.ts";
 import { toNeonError } from "./errors.ts";
-import { isMigrationLock } from "./kysely.ts";
+import { withMigrationLockOfRequest } from "./kysely.ts";
 import { setsCaching } from "./next-cache.ts";
 import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
@@ -178,10 +178,10 @@ async function request(
     const texts = statements.map((one) => {
       const whole = isAlone ? textOf(one.queryData) : one.fragment;
       const { text: given, params } = readSql(session["~statementOwner"], whole, undefined);
-      const text = given.toWellFormed();
+      const text = withMigrationLockOfRequest(given.toWellFormed());
       const plan = session["~planOf"](text);
       refuseScript(plan);
-      if (isAlone && !isMigrationLock(text)) {
+      if (isAlone) {
         refuseSessionUse(plan, plan.left?.state === "listen" ? TO_LISTEN : TOGETHER);
       }
       return {
@@ -192,8 +192,7 @@ async function request(
     const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
     const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };
     const [first] = texts;
-    // The client accepts a lock only among the statements of a transaction.
-    const results = isAlone && first && !isMigrationLock(first.text)
+    const results = isAlone && first
       ? [await session.query(first.text, first.params, how)]
       : await session.batch(texts, { ...how, ...modeOf(options) });
     if (address) address.hasAnswered = true;

@@ -1,21 +1,16 @@
 /**
  * `sql.reserve()`. kysely-postgres-js reserves a connection for each statement, so a lock or a `set` that the tag would
- * refuse on a pool ends with its statement. That shows only at the release, and is reported there.
+ * refuse on a pool ends with its statement. That shows only at the release, and is thrown there.
  *
  * @module
  */
 
-import { setImmediate } from "node:timers";
-import { UsageError } from "../../../../mod.ts";
-import type { Left } from "../../../../src/statement/session/session-use.ts";
-import { warnOnce } from "../../../shared/postgres/protocol/warn-once.ts";
+import { kyselyAdvice, ReleaseCheck } from "../../../shared/query-builders/lone-statement.ts";
 import { rethrow } from "./errors.ts";
 import type { Instance } from "./instance.ts";
 import type { Place } from "./query.ts";
+import type { Result } from "./results.ts";
 import { tagOf } from "./tag.ts";
-
-const ADVICE =
-  "Under Kysely, run it with what needs it in db.connection().execute(…), or use the option max: 1";
 
 export function reserve(instance: Instance): Promise<unknown> {
   return new Promise((onReserved, onError) => {
@@ -28,40 +23,23 @@ export function reserve(instance: Instance): Promise<unknown> {
 }
 
 function reservedTag(place: Place, released: () => void): object {
-  let count = 0;
-  /** What its only statement has left, until the program has had the time to use that. */
-  let unused: Left | undefined;
-  const run: Place["run"] = (text, work) => {
-    unused = undefined;
-    if (++count > 1 || place.config.options.max === 1) return place.run(text, work);
-    return place.run(text, async (on, plan) => {
-      const result = await work(on, plan);
-      if (count === 1 && plan.loss && plan.left && isCertain(plan.left, result)) {
-        unused = plan.left;
-        setImmediate(() => unused = undefined);
-      }
-      return result;
-    });
-  };
+  // The one session of `max: 1` outlasts the release.
+  if (place.config.options.max === 1) return Object.assign(tagOf(place), { release: released });
+  const check = new ReleaseCheck((plan) =>
+    `Its connection was released right after it. Under Kysely, ${
+      kyselyAdvice(plan)
+    }, or use the option max: 1`
+  );
+  const run: Place["run"] = (text, work) =>
+    place.run(text, (on, plan) =>
+      check.run(plan, () => work(on, plan), (result) => ({
+        rows: result as Result,
+        count: (result as Result).count ?? 0,
+        query: async (question) => (await on.query(question)).rows,
+      })));
   function release(): void {
-    const left = unused;
-    unused = undefined;
     released();
-    if (left === undefined) return;
-    const problem =
-      `${left.by} has no effect, because its connection was released right after it. ${ADVICE}`;
-    // The caller would go on as the lock's owner.
-    if (left.state === "lock") throw new UsageError(problem);
-    warnOnce(problem);
+    check.throwIfUnused();
   }
   return Object.assign(tagOf({ ...place, run }), { release });
-}
-
-/** A statement without a row has taken no lock, and `pg_try_advisory_lock()` only if it says so. */
-function isCertain({ state, by }: Left, result: unknown): boolean {
-  if (state !== "lock") return true;
-  const values: unknown[] = Object.values(Object((result as unknown[])[0]) as object);
-  return by.includes("_try_")
-    ? values.includes(true) && !values.includes(false)
-    : values.length > 0;
 }

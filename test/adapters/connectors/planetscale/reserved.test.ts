@@ -16,7 +16,7 @@ describe.skipIf(missing)(`a reserved connection to PlanetScale ${missing ?? ""}`
     await using db = createHoldfast({ endpoints, alerts: false });
     // The server's pool gets a second connection, to which the release must not go.
     await db.transaction((tx) => tx.query("select 1").then(() => db.query("select 1")));
-    await db.batch(["delete from t where n = 9", "select get_lock('job', 0)"]);
+    await db.batch(["select get_lock('job', 0)", "delete from t where n = 9"]);
     const { rows } = await db.query("select is_used_lock('job') as holder");
     expect(rows).toEqual([{ holder: null }]);
   });

@@ -8,7 +8,7 @@ import { migrate as migrate1 } from "drizzle-orm-1/postgres-js/migrator";
 import * as core0 from "drizzle-orm/pg-core";
 import { drizzle as drizzle0 } from "drizzle-orm/postgres-js";
 import { migrate as migrate0 } from "drizzle-orm/postgres-js/migrator";
-import { Kysely, sql as kyselySql } from "kysely";
+import { CompiledQuery, Kysely, sql as kyselySql } from "kysely";
 import { PostgresJSDialect } from "kysely-postgres-js";
 import { Migrator } from "kysely/migration";
 import model from "postgres";
@@ -399,10 +399,33 @@ describe.skipIf(whyNoCluster())(
       expect(
         (await kyselySql`select pg_advisory_lock(43)`.execute(kyselyOver(dropIn({ max: 1 })))).rows,
       ).toHaveLength(1);
-      const warn = vi.spyOn(console, "warn");
-      onTestFinished(() => warn.mockRestore());
-      await kyselySql`set work_mem = '5MB'`.execute(first);
-      expect(warn).toHaveBeenCalledWith(expect.stringContaining("SET has no effect"));
+    });
+
+    test.each([
+      "set work_mem = '5MB'",
+      "create temp table mine (n int)",
+      "/* traced */ begin",
+      "select n, false as done from generate_series(50, 51) n where pg_try_advisory_lock(n) limit 1",
+    ])("under Kysely a lone statement fails, and works in connection(): %s", async (text) => {
+      const db = kyselyOver(dropIn()), statement = kyselySql.raw(text);
+      await expect(statement.execute(db)).rejects.toMatchObject({ code: "USAGE" });
+      await db.connection().execute(async (own) => {
+        await statement.execute(own);
+        await kyselySql`select 1`.execute(own);
+      });
+    });
+
+    test("under Kysely a lone lock also fails after a hook's setting, which alone does not", async () => {
+      const db = new Kysely({
+        dialect: new PostgresJSDialect({
+          postgres: dropIn(),
+          onReserveConnection: async (connection) =>
+            void await connection.executeQuery(CompiledQuery.raw("set work_mem = '5MB'")),
+        }),
+      });
+      expect((await kyselySql`show work_mem`.execute(db)).rows).toEqual([{ work_mem: "5MB" }]);
+      await expect(kyselySql`select pg_try_advisory_lock(60)`.execute(db)).rejects
+        .toMatchObject({ code: "USAGE" });
     });
 
     test("the libraries take the tag without a cast, and it keeps its own types", async () => {
