@@ -124,7 +124,12 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   },
   "adapters/integrations/compat/planetscale/": { packages: ["@planetscale/database"] },
   "adapters/integrations/compat/postgres/": {
-    imports: ["src/client/usage.ts", "src/client/client-state.ts", "src/client/suspension.ts"],
+    imports: [
+      "src/async/promise-list.ts",
+      "src/client/usage.ts",
+      "src/client/client-state.ts",
+      "src/client/suspension.ts",
+    ],
     packages: ["node:"],
   },
   "adapters/integrations/copy/": { imports: ["src/async/caller-stack.ts"], packages: ["node:"] },

@@ -55,7 +55,7 @@ describe("a connection with session state is never reused", () => {
     "set search_path to other; select 1",
     "create temporary table mine (id int); select * from mine",
     "prepare mine as select 1; execute mine",
-    "do $$ begin perform pg_advisory_lock(1); end $$",
+    "do $$ begin perform claim(1); end $$",
   ])("query() closes the connection after: %s", async (text) => {
     const s = soloStage();
     await s.clock.runUntil(s.db.execute(text));

@@ -116,7 +116,9 @@ describe.skipIf(missing).each([
       api === "pg" && way === "pooled" && !error && text.includes("advisory_lock"),
     );
     expect(next).toEqual([{ ...CLEAN[0], locks }]);
-    if (way === "direct") expect(error).toBeUndefined();
+    const isRefusedLock = api === "db" && text.includes(LOCK);
+    if (isRefusedLock) expect(error).toMatchObject({ code: "USAGE" });
+    else if (way === "direct") expect(error).toBeUndefined();
     else if (error) expect(error).toMatchObject({ code: "USAGE" });
   });
 

@@ -106,9 +106,7 @@ async function send(network: Network, url: string, init: RequestInit): Promise<R
   if (fault === "not serving") {
     const { inTransaction, ...outside } = REFUSALS;
     return await fail(
-      isInTransaction
-        ? [inTransaction, outside.notServing]
-        : Object.values({ ...outside, ...NO_TABLET }),
+      isInTransaction ? [inTransaction, outside.notServing] : Object.values(outside),
     );
   }
   if (fault === "rolled back") return await fail(ROLLBACKS);
