@@ -193,7 +193,7 @@ export class Session implements AsyncDisposable {
     startBackgroundTasks(this.#client);
     if (call.token && work.length === 0) call = { ...call, ignoresTransaction: true };
     const inside = (open: OpenTransaction): Promise<T> =>
-      runAwaitingList(work, new Transaction(open, this.#owner), open.connection);
+      runAwaitingList(work, new Transaction(open, this.#owner), open);
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);
     return await (call.readOnly || this.#bookmarks === undefined
       ? transaction
