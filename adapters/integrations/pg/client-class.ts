@@ -138,6 +138,7 @@ function adopt(
   }
   connection.wantsNotices = () => client.listenerCount("notice") > 0;
   const inner = client as unknown as PgInternals;
+  connection.queue = () => inner._queryQueue ?? inner.queryQueue;
   connection.activeQuery = () =>
     (inner._queryQueue ? inner._activeQuery : inner.activeQuery) ?? connection.nextQuery;
 }

@@ -85,6 +85,13 @@ export class ClientSession implements HoldingClient {
     return this.own.reservation?.transactionState ?? "idle";
   }
 
+  /** Whether a transaction may be open after the running statement, also if that fails. */
+  get mayStayOpen(): boolean {
+    const control = this.#running?.plan.control;
+    if (!control?.movesBoundary) return this.transactionState !== "idle";
+    return control.leavesOpen || control.commands.length > 1;
+  }
+
   get signal(): AbortSignal {
     return this.#cancel.signal;
   }
@@ -180,10 +187,7 @@ export class ClientSession implements HoldingClient {
     return isBusy && this.#loss?.isCancel !== true ? "keep" : this.idle();
   }
 
-  /**
-   * Called when the client has no statement left to run. A released client keeps its open transaction, so that `begin`, a
-   * write and `rollback` sent in separate `pool.query` calls run in one.
-   */
+  /** Called when the client has no statement left to run. */
   idle(): ReleaseAction {
     if (!this.#isReleased) return "keep";
     if (this.#loss !== undefined) return this.#loss.isCancel ? "remove" : "lost";

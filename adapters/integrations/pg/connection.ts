@@ -27,6 +27,7 @@ import {
   type RunResult,
   throwLater,
 } from "./messages.ts";
+import { RollbackIfOpen } from "./open-transaction.ts";
 import { toPgError } from "./to-pg-error.ts";
 
 const NONE: readonly unknown[] = [];
@@ -56,6 +57,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   wantsNotices: () => boolean = () => false;
   /** Returns the query that the client is running or submitting. The client assigns this function. */
   activeQuery: () => PgQuery | undefined = () => undefined;
+  /** Returns the queries that `pg` has not submitted yet. The client assigns this function. */
+  queue: () => PgQuery[] = () => [];
   /** The query that is being submitted. With the option `pipeline` it is not active yet. */
   nextQuery: PgQuery | undefined;
   /** The `query_timeout` of the last call of `query()`, which `pg` does not copy to its `Query`. */
@@ -74,8 +77,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   reportLater: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
-  /** Whether `pool.query()` has checked the client out. The pool assigns this field. */
-  servesPoolQuery = false;
+  /** Whether a transaction must end with the client's checkout (`open-transaction.ts`). The pool assigns this field. */
+  changesCallers = false;
   /** Set by `end()` while it resets or closes the server session. */
   cleared: Promise<void> | undefined;
   readonly #driver: PgDriver;
@@ -92,6 +95,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** The reader of the open cursor, if any. */
   #chunkReader: ChunkReader | undefined;
   #checkouts = 0;
+  #isReleased = false;
   #processId: number | undefined;
   #isEnded = false;
   #running: BoundStatement | undefined;
@@ -253,15 +257,42 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     return this.#joined?.session.own.ensureConnection();
   }
 
-  get isLeftInTransaction(): boolean {
-    return this.servesPoolQuery && this.membership.session.transactionState !== "idle";
+  /** Called when the client is checked out of the pool. */
+  acquire(): void {
+    const followsCaller = this.#isReleased && this.changesCallers;
+    this.#isReleased = false;
+    this.membership.session.acquire();
+    if (followsCaller && this.#mayBeLeftOpen) this.queue().push(new RollbackIfOpen());
   }
 
   /** Called when the client is released to the pool. */
   release(): ReleaseAction {
+    this.#isReleased = true;
     const action = this.membership.session.release(this.#isBusy);
     // An ended client has already reported any connection loss, so the pool must not report it again.
-    return this.#isEnded ? "remove" : action;
+    return this.#isEnded || action === "keep" && this.#isLeftOpen ? "remove" : action;
+  }
+
+  rollBackIfOpen(): void {
+    this.#submit({ text: "rollback", values: NONE, protocol: "simple", isOnlyIfOpen: true });
+  }
+
+  /**
+   * Whether the client is released, and its last statement has left a transaction open. The pool then ends the client. That
+   * rolls back, and fails a late `commit` of its caller, which would otherwise seem to succeed.
+   */
+  get #isLeftOpen(): boolean {
+    return this.#isReleased && this.changesCallers &&
+      this.membership.session.transactionState !== "idle" && !this.#isBusy && !this.#hasQueued;
+  }
+
+  /** Whether a transaction may be open after the statements that the client has now. */
+  get #mayBeLeftOpen(): boolean {
+    return this.#hasQueued || this.membership.session.mayStayOpen;
+  }
+
+  get #hasQueued(): boolean {
+    return this.#waiting.length > 0 || this.queue().length > 0;
   }
 
   claimProcess(): number | undefined {
@@ -332,6 +363,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   #run(bound: BoundStatement): void {
     const { membership } = this, query = this.activeQuery();
     this.#running = bound;
+    if (bound.isOnlyIfOpen && membership.session.transactionState === "idle") {
+      return nextTick(this.#settle, []);
+    }
     if (query?.query_timeout) bound.timeoutMs = this.#timeoutOf(query);
     const isCopy = query && bound.protocol === "simple" && isCopyStream(query);
     // With a callback, `pg` collects all rows anyway.
@@ -373,7 +407,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.#running || this.#isEnded) return;
     const next = this.#waiting.shift();
     if (next !== undefined) runInCallerContext(next, () => this.#run(next));
-    else if (!this.#chunkReader && session.idle() === "remove") this.leavePool();
+    else if (!this.#chunkReader && (session.idle() === "remove" || this.#isLeftOpen)) {
+      this.leavePool();
+    }
   }
 }
 

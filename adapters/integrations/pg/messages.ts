@@ -21,6 +21,8 @@ export interface BoundStatement {
   timeoutMs?: number | undefined;
   /** Set if the query may not need its rows all at once. */
   receiver?: RowReceiver | undefined;
+  /** Set for a `rollback` that is skipped outside a transaction. */
+  readonly isOnlyIfOpen?: true;
   /** The data transfer of a COPY. Allowed only inside a transaction. */
   readonly transfer?: Transfer;
   /** Set if the statement computes the values of a SET (`settings/carried-settings.ts`). It runs with `settings`. */

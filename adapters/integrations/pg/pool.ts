@@ -18,6 +18,7 @@ import { PoolServer } from "./config/pool-server.ts";
 import type { Source } from "./config/source.ts";
 import type { PgDriver } from "./driver.ts";
 import { copyConfig, isHoldfast, type PoolConfig } from "./config/config.ts";
+import { hasOneClient, leavesOpen, refuseQuery } from "./open-transaction.ts";
 import { LOST } from "./to-pg-error.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
 import { isVercelEdge, nextTick, setImmediate } from "./platform.ts";
@@ -68,8 +69,6 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
     #started: Membership | undefined;
     /** The connections of the pool's clients, including removed clients whose server session is still being reset. */
     readonly #connections = new Set<ClientConnection>();
-    /** Whether the next `connect()` is that of `query()`. */
-    #isQuery = false;
 
     constructor(first?: PoolConfig | Holdfast | Session, options: PoolOptions = {}) {
       if (first instanceof driver.Pool) {
@@ -169,6 +168,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
         const connection = connectionOf(client);
         if (connection === undefined) return;
         this.#connections.add(connection.once("end", () => this.#connections.delete(connection)));
+        connection.changesCallers = !hasOneClient(this);
         connection.freePlace = () => checkouts.freePlace(client);
         connection.mayHaveLost = () => connection.listenersAtLoss = client.listeners("error");
         // A client's last statement may finish after the client's release, too late for the `release` listener below to
@@ -183,13 +183,11 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       this.prependListener("acquire", (client: PoolClient) => {
         const connection = connectionOf(client);
         if (connection === undefined) return;
-        connection.membership.session.acquire();
-        connection.servesPoolQuery = false;
+        connection.acquire();
         if (connection.listenersAtLoss.length > 0) connection.listenersAtLoss = [];
       });
       this.prependListener("release", (error: unknown, client: PoolClient) => {
         checkouts.released(client);
-        if (!error && connectionOf(client)?.isLeftInTransaction) warnOfOpenTransaction();
         const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";
         // `pg.Pool` removes a released client that has `_ending` set.
         if (action !== "keep") Object.assign(client, { _ending: true });
@@ -200,7 +198,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
     }
 
     override query(...args: unknown[]): never {
-      this.#isQuery = typeof args[0] !== "function";
+      if (leavesOpen(this, args[0])) return refuseQuery(args) as never;
       return super.query(...args as [never]) as never;
     }
 
@@ -215,8 +213,6 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       ) => void,
     ): void;
     override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
-      const isQuery = this.#isQuery;
-      this.#isQuery = false;
       let ofRequest: pg.Pool | undefined;
       try {
         if (!this.ending) this.#ensureStarted();
@@ -225,16 +221,13 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
         return callback ? callback(error as Error, undefined, noop) : Promise.reject(error);
       }
       if (ofRequest !== undefined) {
-        (ofRequest as Pool).#isQuery = isQuery;
         return callback ? ofRequest.connect(callback) : ofRequest.connect();
       }
       const { waitingCount } = this;
       const connected = callback === undefined
         ? super.connect().then(whenConnected)
         : super.connect((error, client, done) => {
-          const connection = client && connectionOf(client);
-          if (connection !== undefined) connection.servesPoolQuery = isQuery;
-          const connecting = connection?.ensureConnection();
+          const connecting = client && connectionOf(client)?.ensureConnection();
           if (connecting === undefined) callback(error, client, done);
           else void connecting.then(() => nextTick(callback, error, client, done));
         });
@@ -270,20 +263,6 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
 
 function whenConnected(client: PoolClient): PoolClient | Promise<PoolClient> {
   return connectionOf(client)?.ensureConnection()?.then(() => client) ?? client;
-}
-
-let hasWarned = false;
-
-/** Warns once in a process. Does not throw, because such a program works as long as its calls do not overlap. */
-function warnOfOpenTransaction(): void {
-  if (hasWarned) return;
-  hasWarned = true;
-  // oxlint-disable-next-line no-console -- writes that are lost without an error must not go unnoticed
-  console.warn(
-    "holdfast: a pool.query() has left a transaction open. Other callers' statements may run in it, and its own outside " +
-      "it, so writes can be lost. Send a transaction on one client of pool.connect(). drizzle-orm/neon-serverless does that " +
-      'only with the Pool of "holdfast/compat/neon-serverless".',
-  );
 }
 
 function noop(): void {}

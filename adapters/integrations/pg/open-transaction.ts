@@ -1,0 +1,62 @@
+/**
+ * Keeps one caller's statements out of a transaction that another caller of the pool has left open. A pool with `max: 1`
+ * is exempt: it has one session, and programs use it like a single client.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../../src/errors.ts";
+import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
+import type { ClientConnection, PgQuery } from "./connection.ts";
+import { nextTick } from "./platform.ts";
+
+/** Quick filters, so that few texts are read for this. */
+const MAY_BEGIN = /\b(?:begin|start|chain)\b/i;
+const MAY_BE_SCRIPT = /;\s*\S/;
+
+const LEAVES_OPEN =
+  "pool.query() cannot leave a transaction open, because other callers' statements would run in it. Nothing was sent. " +
+  "Send the transaction on one client of pool.connect(), or give the pool max: 1 if it has only one caller. " +
+  'With drizzle-orm/neon-serverless, use the Pool of "holdfast/compat/neon-serverless"';
+
+interface PoolLike {
+  readonly options: { readonly max?: number | undefined };
+}
+
+export function hasOneClient({ options }: PoolLike): boolean {
+  return Number(options.max) === 1;
+}
+
+/** Whether `pool.query()` has to refuse its first argument, which is a text or an object with one. */
+export function leavesOpen(pool: PoolLike, query: unknown): boolean {
+  const text = typeof query === "string" ? query : (query as { text?: unknown } | undefined)?.text;
+  if (typeof text !== "string" || !MAY_BEGIN.test(text) || hasOneClient(pool)) return false;
+  if (!MAY_BE_SCRIPT.test(text) && transactionCommand(text, "postgres") === undefined) return false;
+  return controlOf(text, "postgres").leavesOpen;
+}
+
+/** Fails the `pool.query()` that has these arguments, by its callback or its promise. */
+export function refuseQuery([, second, third]: readonly unknown[]): Promise<never> | undefined {
+  const error = new UsageError(LEAVES_OPEN);
+  const callback = typeof second === "function" ? second : third;
+  if (typeof callback !== "function") return Promise.reject(error);
+  nextTick(callback as (error: Error) => void, error);
+  return undefined;
+}
+
+/**
+ * An entry for the queue of a client that is checked out while its last caller's statements still run. It stands between
+ * the two callers' statements, and rolls back if a transaction is open when its turn comes.
+ */
+export class RollbackIfOpen implements PgQuery {
+  submit(connection: ClientConnection): void {
+    connection.rollBackIfOpen();
+  }
+
+  /** A rollback fails only with its connection, and the client reports that. */
+  handleError(): void {}
+
+  handleCommandComplete(): void {}
+
+  handleReadyForQuery(): void {}
+}
