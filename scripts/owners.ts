@@ -60,8 +60,6 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "adapters/integrations/compat/postgres/pool-stats.ts Suspension.onPause": "the same",
   "adapters/integrations/pg/config/owned-client.ts OwnWrites.shared":
     "carried over from the last client for the same database, before the first call",
-  "adapters/integrations/pg/config/owned-client.ts CallClient.hasWarnedOfPooler":
-    "carried over in the same way",
 };
 
 /** The methods of arrays, maps and sets that change them. */

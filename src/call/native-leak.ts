@@ -1,19 +1,17 @@
 /**
- * Session state of `holdfast/pg` behind a pooler in transaction mode. Advisory locks run as with `pg`. So does state inside a
- * transaction, which has its session for itself: its COMMIT is refused unless it has removed that state.
+ * Session state of `holdfast/pg` behind a pooler in transaction mode. State inside a transaction runs as with `pg`, because a
+ * transaction has its session for itself: its COMMIT is refused unless it has removed that state. An advisory lock would
+ * outlast even a rollback, and is refused at once. The plain ones do not come here (`adapters/integrations/pg/locks/`).
  *
  * @module
  */
 
-import { knownLending, type Lending } from "../health/detect-pooler.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { warn } from "../observability/warnings.ts";
 import { sendText } from "../pool/send.ts";
 import type { Connection } from "../ports/connector.ts";
 import { outlasts } from "../statement/session/left-to-others.ts";
 import type { Left, StateStep } from "../statement/session/session-use.ts";
 import type { Plan } from "../statement/statement-cache.ts";
-import { namesLock } from "./end-locks.ts";
 import { leakFailure, lendingFor, refuseLeak } from "./refuse-session-state.ts";
 import type { Operation, UncommittedState } from "./state.ts";
 
@@ -23,7 +21,7 @@ export async function refuseNativeLeak(
   connection: Connection,
   operation: Operation,
 ): Promise<void> {
-  const { plan, pinnedConnection: pinned, scope } = operation;
+  const { plan, pinnedConnection: pinned } = operation;
   if (!pinned) return await refuseLeak(endpoint, connection, operation);
   // The server may read the text otherwise than its plan does.
   if (plan.leftIfEscaped && connection.reported?.("standard_conforming_strings") !== "on") {
@@ -34,9 +32,7 @@ export async function refuseNativeLeak(
   const { uncommitted } = pinned;
   if (!plan.left && !uncommitted) return;
   const staysOpen = control?.movesBoundary ? control.leavesOpen : connection.inTransaction;
-  if (!uncommitted && !staysOpen && plan.left?.state !== "lock") {
-    return await refuseLeak(endpoint, connection, operation);
-  }
+  if (!uncommitted && !staysOpen) return await refuseLeak(endpoint, connection, operation);
   const hasFailed = connection.transactionState === "failed";
   const after = follow(uncommitted ?? { left: [], saved: [] }, plan, hasFailed, staysOpen);
   if ("by" in after) {
@@ -47,29 +43,6 @@ export async function refuseNativeLeak(
     throw leakFailure(endpoint, lending, after);
   }
   if (staysOpen) pinned.uncommitted = after;
-  // The test needs further server sessions, and open transactions may hold them all.
-  const lending = scope.client.hasWarnedOfPooler || staysOpen || connection.inTransaction
-    ? knownLending(endpoint, connection)
-    : await lendingFor(endpoint, connection, operation);
-  noteLending(endpoint, operation, lending, staysOpen);
-}
-
-/** Notes that the pool's connections share advisory locks, and warns once of session state behind a pooler. */
-function noteLending(
-  endpoint: HealthEndpoint,
-  { plan, scope }: Operation,
-  lending: Lending | undefined,
-  staysOpen: boolean | undefined,
-): void {
-  const { client } = scope;
-  if (lending === "lent" && namesLock(plan.text)) scope.poolOf(endpoint).noteSharedLock();
-  if (lending === "kept" || staysOpen || client.hasWarnedOfPooler) return;
-  client.hasWarnedOfPooler = true;
-  warn(
-    client,
-    `endpoint "${endpoint.id}" is a pooler, and a client uses session state. In transaction mode other clients ` +
-      "share the session, its advisory locks included (docs/pgbouncer.md)",
-  );
 }
 
 /**
@@ -93,6 +66,8 @@ function follow(
     }
     if (change?.kind === "savepoint") saved = left.reduce(afterStep, saved);
     if (change?.kind === "rollback to") left = saved.reduce(afterStep, left);
+    const lock = steps.find(isLock);
+    if (lock) return lock;
     left = steps.reduce(afterStep, left);
   }
   return left.find((one) => !staysOpen || !isRemovable(one)) ?? { left, saved };
@@ -100,10 +75,14 @@ function follow(
 
 function afterStep(left: Left[], step: StateStep): Left[] {
   if (typeof step === "string") return left.filter((one) => outlasts(one, new Set([step])));
-  // A refused COMMIT would not remove these.
-  if (step.state === "lock" || step.state === "prepared") return left;
+  // A refused COMMIT would not remove it.
+  if (step.state === "prepared") return left;
   const isListed = left.some(({ state, name }) => state === step.state && name === step.name);
   return isListed ? left : [...left, step];
+}
+
+function isLock(step: StateStep): step is Left {
+  return typeof step !== "string" && step.state === "lock";
 }
 
 function isRemovable({ state, name }: Left): boolean {

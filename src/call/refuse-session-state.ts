@@ -84,7 +84,7 @@ export function poolerError({ id }: HealthEndpoint, lending: Lending, problem: s
 export async function lendingFor(
   endpoint: HealthEndpoint,
   connection: Connection,
-  { scope }: Operation,
+  { scope }: Pick<Operation, "scope">,
 ): Promise<Lending> {
   const known = knownLending(endpoint, connection);
   if (known !== undefined) return known;

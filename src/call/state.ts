@@ -64,8 +64,6 @@ export interface CallClient extends RoutingClient {
   running: number;
   /** Ends the wait of `whenIdle` (`in-flight.ts`). */
   onIdle: (() => void) | undefined;
-  /** Whether it has warned of session state behind a pooler (`native-leak.ts`). */
-  hasWarnedOfPooler: boolean;
 }
 
 /** The owner of connections: the process, or one request in Workers. */

@@ -101,7 +101,6 @@ export function createClientState(
     running: 0,
     failedCalls: 0,
     onIdle: undefined,
-    hasWarnedOfPooler: false,
     usage: undefined,
     suspension: undefined,
     unrefsIdle: false,

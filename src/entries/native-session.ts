@@ -17,6 +17,7 @@ import { NO_OPTIONS, type QueryOptions } from "../options/call.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { Session } from "../session.ts";
+import type { SessionScope } from "../sessions/state.ts";
 import type { SessionInternals } from "../dispatch/current-session.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
@@ -76,7 +77,7 @@ export class NativeSession {
   }
 
   /** The owner of its connections. Throws a `UsageError` in the global scope of a Worker. */
-  get scope(): object {
+  get scope(): SessionScope {
     return this.#parts.scope;
   }
 

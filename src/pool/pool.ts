@@ -51,8 +51,6 @@ export class Pool implements PoolParts {
   readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
-  /** Clients hold advisory locks on the sessions of a transaction pooler, so a reset must not release them. */
-  sharesLocks = false;
   readonly readings: SessionReadings = new SessionReadings();
   readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
@@ -297,11 +295,6 @@ export class Pool implements PoolParts {
   renew(lease: Lease): void {
     lease.generation = this.generation;
     lease.boundAt = this.clock.now();
-  }
-
-  /** A statement has taken an advisory lock on a session that a transaction pooler lends to other clients too. */
-  noteSharedLock(): void {
-    this.sharesLocks = true;
   }
 
   /** From now on idle connections do not keep the process alive. */

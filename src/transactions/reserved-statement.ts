@@ -77,9 +77,8 @@ export async function keepsSession({ scope, endpoint, connection }: Holder): Pro
 export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall): Promise<void> {
   const { scope, endpoint, connection } = holder;
   if (!endpoint || !connection || !plan.loss || stateOf(holder) !== "idle") return;
-  // As with `pg`: a lone `set local` is no error, a lock is taken, and a transaction that stays open may remove its state.
-  const mayRun = !plan.left || plan.left.state === "lock" ||
-    plan.control?.leavesOpen && holder.lease?.isViaPooler;
+  // As with `pg`: a lone `set local` is no error, and a transaction that stays open may remove its state.
+  const mayRun = !plan.left || plan.control?.leavesOpen && holder.lease?.isViaPooler;
   if (call.native && mayRun && !plan.session?.some(({ reads }) => reads !== undefined)) return;
   const lending = await lendingOf(scope, endpoint, connection);
   if (lending === "kept") return;

@@ -13,6 +13,7 @@ import {
   NativeSession,
   type RequestScope,
 } from "../../../src/entries/native-session.ts";
+import type { Lending } from "../../../src/health/detect-pooler.ts";
 import type { LostTenant } from "./config/lost-tenant.ts";
 import { type DriverErrors, isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
@@ -69,6 +70,10 @@ export class ConnectionUsage {
   clients = 0;
   /** The catalog of all groups that were given a holdfast client, not a session. Many new clients thus share one lookup. */
   catalog: Catalog | undefined;
+  /** The running test of a pooler's mode. */
+  poolerTest: Promise<Lending> | undefined;
+  /** Resolves when no client waits for a pooler's session for its advisory lock. */
+  lastLockTurn: Promise<void> = Promise.resolve();
 }
 
 const FACTS = new WeakMap<object, ClientFacts>();

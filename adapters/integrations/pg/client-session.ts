@@ -26,21 +26,25 @@ import {
   SessionLoss,
 } from "./session-loss.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { BoundStatement, RunResult } from "./messages.ts";
+import type { LockUse } from "./locks/lock-call.ts";
+import { type PendingLock, PooledLocks } from "./locks/pooled-locks.ts";
+import type { BoundStatement, RawStatementResult, RunResult } from "./messages.ts";
 import { type HoldingClient, OwnConnection } from "./own-connection.ts";
 import { nextTick } from "./platform.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { ReservedStatements, type Statement } from "./reserved-statements.ts";
 import {
   CarriedSettings,
+  discardsAll,
   type Evaluate,
+  type ExtendedScript,
   isAboutSetting,
   isRejection,
   type SettingCommand,
   withCallers,
 } from "./settings/carried-settings.ts";
 import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
-import { isTimeout, isUsageError, LOST, toPgError } from "./to-pg-error.ts";
+import { fromFailure, isTimeout, isUsageError, LOST, toPgError } from "./to-pg-error.ts";
 import { withinLimits } from "./waiting/caller.ts";
 
 type Settle = (outcome: RunResult | undefined, error?: Error) => void;
@@ -52,6 +56,7 @@ export class ClientSession implements HoldingClient {
   readonly #listener: SessionListener;
   readonly #carried = new CarriedSettings();
   readonly #reserved: ReservedStatements;
+  readonly #locks: PooledLocks;
   #cancel: ClientCancel;
   /** The holdfast session that issued the latest statement. */
   #caller: NativeSession;
@@ -79,6 +84,7 @@ export class ClientSession implements HoldingClient {
     this.#cancel = new ClientCancel(group.session.signal);
     this.own = new OwnConnection(group, this, listener, this.#carried);
     this.#reserved = new ReservedStatements(group, this.own, this.#optionsOf.bind(this));
+    this.#locks = new PooledLocks(group, (error) => this.#lostLocks(error));
   }
 
   get transactionState(): TransactionState {
@@ -122,6 +128,7 @@ export class ClientSession implements HoldingClient {
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
     const statement = this.#running = { plan, bound, needs };
+    if (needs.runsCode && !this.#reserved.hasChangedSchema) this.own.calledNames = needs.names;
     // The catalog is not asked now if the client keeps its connection anyway, or if its transaction has changed the
     // schema. Settings that are sent with each statement do need the lookup: they would hide a value that a function has
     // set.
@@ -194,6 +201,7 @@ export class ClientSession implements HoldingClient {
     const { own, own: { state } } = this, group = this.#group;
     this.#reserved.wasReleased = true;
     own.settle(true);
+    if (this.#locks.held.isHeld) return "keep";
     // As in `pg`, the pool replaces a client that has lost its connection, and runs its connect hooks again. The client
     // is kept only if it carries settings and there is no hook that would restore them.
     const isReplaced = own.possibleLoss && (!this.#carried.current || group.hasConnectHook());
@@ -212,7 +220,8 @@ export class ClientSession implements HoldingClient {
   end(): Promise<void> | undefined {
     // Reset before aborting. An abort drops the connection, whose locks then remain until the server notices.
     if (this.#running) this.#cancel.destroy();
-    const cleared = this.own.end();
+    const reset = this.own.end(), unlocked = this.#locks.held.end();
+    const cleared = unlocked ? Promise.all([reset, unlocked]) : reset;
     if (cleared === undefined) this.#cancel.destroy();
     return cleared?.then(() => this.#cancel.destroy());
   }
@@ -326,12 +335,18 @@ export class ClientSession implements HoldingClient {
   #needsReserved(needs: SessionNeeds): boolean {
     const { session } = this.#group;
     if (needs.connection || this.own.state.isPresent) return true;
+    if (needs.lockUse && this.#usesLocks(needs.lockUse)) return true;
     // Notices arrive only on a reserved connection. Plain reads forgo notices so that they can still use replicas.
     const wantsNotices = (!needs.isPlainRead || this.own.isSticky) && this.#listener.wantsNotices();
     // Over HTTP the server session ends with the statement, so unchecked functions need a reservation beforehand.
     const mayLeaveState = hasEffects(needs.effects) || this.own.state.hasDefinedState ||
       needs.runsCode && needs.names.length > 0 && session.hasHttp;
     return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
+  }
+
+  /** A transaction's lock matters only beside one that the client holds on its second connection. */
+  #usesLocks({ action }: LockUse): boolean {
+    return action !== "xact" || this.#locks.held.isHeld;
   }
 
   #optionsOf(bound: BoundStatement, { classification }: Plan): NativeOptions {
@@ -360,11 +375,28 @@ export class ClientSession implements HoldingClient {
     if (loss && (!reservation || loss.rethrowsFor(bound.text))) return Promise.reject(loss.error);
     const forSession = state.isNeeded || needs.connection || hasEffects(needs.effects) ||
       wantsSettings || needs.names.length > 0 || bound.evaluation?.onSession === true;
+    const { lockUse } = needs;
     const run = (on: Reservation) =>
-      this.#reserved.run(on, statement, this.#caller.settings, forSession);
+      lockUse && this.#usesLocks(lockUse)
+        ? this.#runLock(on, statement, lockUse, forSession)
+        : this.#reserved.run(on, statement, this.#caller.settings, forSession);
     if (!reservation) return this.#reserve(plan.classification.intent).then(run);
     const ready = needs.isControl ? undefined : this.#limiting.ready();
     return ready?.then(() => run(reservation)) ?? run(reservation);
+  }
+
+  async #runLock(
+    reserved: Reservation,
+    statement: Statement,
+    use: LockUse,
+    forSession: boolean,
+  ): Promise<RunResult> {
+    await this.#locks.testPooler(reserved);
+    const isReplaced = reserved.isLost && !this.own.state.isNeeded && !this.#loss;
+    if (isReplaced) this.own.unreserve();
+    const on = isReplaced ? await this.#reserve("write") : reserved;
+    const send = (one: Statement) => this.#reserved.run(on, one, this.#caller.settings, forSession);
+    return await this.#locks.run(on, statement, use, send);
   }
 
   #reserve(intent: Plan["classification"]["intent"]): Promise<Reservation> {
@@ -379,18 +411,57 @@ export class ClientSession implements HoldingClient {
   }
 
   readonly #onResult = (outcome: RunResult): void => {
-    const { own } = this, { plan, needs } = this.#running as Statement;
+    const { own } = this, { plan, bound, needs } = this.#running as Statement;
     const mayHaveWritten = needs.runsCode && plan.classification.intent === "read";
     this.#afterStatement(needs, true);
     if (mayHaveWritten && (own.lease || own.possibleLoss)) this.written(false);
-    this.#settle?.(outcome);
+    const { pending, held } = this.#locks;
+    if (pending) void this.#finishLock(pending, bound);
+    else if (plan.effects && held.isHeld && discardsAll(plan)) {
+      void held.releaseAll().then(() => this.#settle?.(outcome));
+    } else this.#settle?.(outcome);
   };
+
+  /** The part of a lock statement that runs on the second connection. */
+  async #finishLock(pending: PendingLock, bound: BoundStatement): Promise<void> {
+    const group = this.#group, { own } = this, { signal } = this.#limiting;
+    const timeoutMs = bound.timeoutMs ?? group.timeoutOf(this.#limiting) ?? group.timeoutMs;
+    const { isInTransaction } = own.state;
+    this.#locks.pending = undefined;
+    let result: RawStatementResult;
+    try {
+      if (this.#loss) throw this.#loss.error;
+      result = await this.#locks.finish(pending, { timeoutMs, signal, isInTransaction });
+    } catch (thrown) {
+      const error = fromFailure(thrown as Error, group.driver);
+      // As after an error of the server, the open transaction has failed.
+      own.reservation?.noteRefused(error);
+      if (signal?.aborted && (own.state.isNeeded || this.#locks.held.isHeld)) {
+        this.#noteCancel(error);
+        void own.reservation?.release(true);
+        this.lostState(error, undefined, isInTransaction, true);
+      }
+      return this.#fail(error);
+    }
+    this.#settle?.([result]);
+  }
+
+  /** Closes the client's own connection too, so that no statement commits without the lock. */
+  #lostLocks(error: Error): void {
+    const fatal = fromFailure(error, this.#group.driver);
+    this.lostState(fatal, fatal);
+    void this.own.reservation?.release(true);
+  }
 
   readonly #onError = (error: Error): void => {
     const { script } = this.#carried, statement = this.#running as Statement;
     this.#noteFailure(statement, error);
     if (isTimeout(error) || this.#cancel.isAborted) this.#noteCancel(error);
     this.#afterStatement(statement.needs, false);
+    this.#fail(error, script);
+  };
+
+  #fail(error: Error, script?: ExtendedScript): void {
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) {
       // The exact message of `pg`.
@@ -404,7 +475,7 @@ export class ClientSession implements HoldingClient {
     );
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
     this.#settle?.(undefined, thrown);
-  };
+  }
 
   #noteCancel(error: Error): void {
     if (!this.#followsLoss) this.#causedByCancel = [error, this.own.possibleLoss?.error];
@@ -435,7 +506,7 @@ export class ClientSession implements HoldingClient {
     own.finish(needs, hasSucceeded);
     if (this.#loss !== undefined) return;
     if (this.#cancel.isAborted) {
-      if (state.isNeeded) {
+      if (state.isNeeded || this.#locks.held.isHeld) {
         void own.reservation?.release(true);
         const error = new Error("The caller aborted");
         if (!hasSucceeded) this.#noteCancel(error);
@@ -455,8 +526,14 @@ export class ClientSession implements HoldingClient {
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
 
-  lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
-    const hadLocks = this.own.state.locks && !this.#group.session.client.closed;
+  lostState(
+    error: Error,
+    fatal: Error | undefined,
+    endsTransaction = false,
+    isAbort: boolean = this.#cancel.isAborted,
+  ): void {
+    const hadLocks = (this.own.state.locks || this.#locks.held.isHeld) &&
+      !this.#group.session.client.closed;
     // Report an error now. Otherwise the pool and the lock's holder would learn of the loss only from the `end` event,
     // which may wait for a catalog lookup.
     if ((this.#isReleased || hadLocks) && !this.#running) fatal ??= new Error(LOST);
@@ -471,7 +548,7 @@ export class ClientSession implements HoldingClient {
     };
     // The catalog may show the lock only after the loss of other state was reported.
     if (this.#loss && hadLocks) nextTick(report);
-    this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
+    this.#loss ??= new SessionLoss(error, endsTransaction, isAbort, report);
   }
 }
 

@@ -27,6 +27,7 @@ import type { CloseReason } from "../../../src/model/connection-event.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { hasEffects } from "../../../src/statement/session/code.ts";
 import type { ClientGroup } from "./client-group.ts";
+import { refuseHiddenLock } from "./locks/hidden-lock.ts";
 import { clearTimeout, setImmediate, setTimeout, sleep } from "./platform.ts";
 import type { SessionListener } from "./session-loss.ts";
 import { AppliedSettings } from "./settings/applied-settings.ts";
@@ -95,6 +96,8 @@ export class OwnConnection extends LeaseOwner {
   /** The endpoint and connection of the running statement, if the client could keep that connection. */
   #sent: Parameters<OwnConnection["take"]> | undefined;
   running: SessionNeeds | undefined;
+  /** The names in the running statement, if it calls the application's code, until `refuseHiddenLock` has seen them. */
+  calledNames: readonly string[] | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #group: ClientGroup;
   readonly #client: HoldingClient;
@@ -281,7 +284,11 @@ export class OwnConnection extends LeaseOwner {
       if (isTaken && lease !== this.lease) this.take(endpoint, lease);
     }
     const loss = connection.usable ? this.possibleLoss : undefined;
-    return loss ? this.#confirmNoLoss(loss, lease) : this.readSession(lease);
+    if (loss) return this.#confirmNoLoss(loss, lease);
+    const reading = this.readSession(lease), names = this.calledNames;
+    if (reading || !names || !lease.isViaPooler) return reading;
+    this.calledNames = undefined;
+    return refuseHiddenLock(this.#group, endpoint, lease, names);
   };
 
   /** Called after each statement. Even after a success the connection may be gone, if it closed right behind the result. */
@@ -291,7 +298,7 @@ export class OwnConnection extends LeaseOwner {
       this.mayHaveLost(needs.names, new Error(LOST));
       if (hasSucceeded && !this.#isEnded) this.#watching = this.#watchLoss();
     }
-    this.#sent = this.running = undefined;
+    this.#sent = this.running = this.calledNames = undefined;
     this.isBusy = false;
   }
 

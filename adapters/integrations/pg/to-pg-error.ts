@@ -5,8 +5,13 @@
  */
 
 import type pg from "pg";
-import { type HoldfastError, isHoldfastError, type QueryError } from "../../../src/errors.ts";
-import type { Failure } from "../../../src/model/failure.ts";
+import {
+  type HoldfastError,
+  isHoldfastError,
+  QueryError,
+  UnavailableError,
+} from "../../../src/errors.ts";
+import { Failure } from "../../../src/model/failure.ts";
 import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-fields.ts";
 
 /** What the errors of a driver are made of. */
@@ -50,6 +55,22 @@ export function toFatalError(
 ): Error | undefined {
   if (failure?.origin !== "server") return undefined;
   return databaseError(failure, cause, driver);
+}
+
+/** Converts the failure of a connection that holdfast's core does not manage. */
+export function fromFailure(thrown: Error, driver: DriverErrors): Error {
+  if (!(thrown instanceof Failure)) return thrown;
+  if (thrown.origin !== "server") {
+    const isLogin = thrown.phase === "connecting";
+    const message = isLogin ? `A second connection could not be opened: ${thrown.message}` : LOST;
+    return new UnavailableError(message, { executed: "no", networkCode: thrown.code });
+  }
+  const { message, code = "", report = { severity: "ERROR" } } = thrown;
+  return databaseError(
+    thrown,
+    new QueryError(message, code, report, { kind: "statement" }),
+    driver,
+  );
 }
 
 function databaseError(

@@ -12,13 +12,15 @@ import { type Bound, succeeds } from "../../async/wait.ts";
 import { RAW, sendText } from "../send.ts";
 import { UNLOCK_ALL } from "../../model/session-settings.ts";
 import { baselineOfProcess } from "./baseline.ts";
-import { checkSettings, settingsOfProcess } from "./found-settings.ts";
+import { checkSettings } from "./found-settings.ts";
 import type { Reading, SessionReadings } from "./session-readings.ts";
 import { CLEAR, resetTo } from "./text.ts";
 
+/** Prepared statements stay: the driver needs its own, and a connection on which the caller has made some is closed. */
+const NOT_TRANSACTIONAL = `${UNLOCK_ALL}; discard sequences`;
+
 /** The parts of a pool that a reset depends on. */
 interface ResetPool {
-  readonly sharesLocks: boolean;
   readonly readings: SessionReadings;
 }
 
@@ -44,19 +46,14 @@ export async function clearSession(
   if (connection.mayHaveConnectQuery && pool.readings.isSupported) {
     return await succeeds(() => restoreSession(connection, pool, use), bound) && connection.usable;
   }
-  const text = clearText(connection, pool, use.mayHaveSet);
+  const text = clearText(connection, use.mayHaveSet);
   return await succeeds(() => sendText(connection, text), bound);
 }
 
 /** Gives every setting the default of the session. */
-function clearText(connection: Connection, pool: ResetPool, mayHaveSet: boolean): string {
+function clearText(connection: Connection, mayHaveSet: boolean): string {
   if (mayHaveSet && connection.clearsByDiscard) return "discard all";
-  return `${CLEAR}; ${notTransactional(pool)}`;
-}
-
-/** Prepared statements stay: the driver needs its own, and a connection on which the caller has made some is closed. */
-function notTransactional({ sharesLocks }: ResetPool): string {
-  return sharesLocks ? "discard sequences" : `${UNLOCK_ALL}; discard sequences`;
+  return `${CLEAR}; ${NOT_TRANSACTIONAL}`;
 }
 
 /** If a command fails, its block stays open, and a pooler ends the session with the connection. */
@@ -67,26 +64,22 @@ async function restoreSession(
 ): Promise<void> {
   const { readings } = pool, known = readings.beginReset(reading);
   // Nothing says what to restore. The pooler replaces a session that is left in a block, and runs its `connect_query` again.
-  if (reading && !reading.found && !pool.sharesLocks) {
-    await sendText(connection, `begin; ${clearText(connection, pool, false)}; commit; begin`);
+  if (reading && !reading.found) {
+    await sendText(connection, `begin; ${clearText(connection, false)}; commit; begin`);
     return connection.destroy();
   }
   // Other settings in a session that was not read may be the caller's. The failed check then ends the session.
-  const expected = reading?.isComplete || pool.sharesLocks ? undefined : reading?.found?.settings;
+  const expected = reading?.isComplete ? undefined : reading?.found?.settings;
   const isOwn = keepsSession && reading?.found !== undefined;
   if (isOwn && mayHaveSet && connection.clearsByDiscard) await sendText(connection, "discard all");
-  const baseline = baselineOfProcess(known, readings.usual?.settings);
-  // A failed reset would end the session, and with it the advisory locks of other clients.
-  const settings = pool.sharesLocks
-    ? `coalesce(${baseline}, ${settingsOfProcess(known)})`
-    : baseline;
+  const settings = baselineOfProcess(known, readings.usual?.settings);
   const commands = [
     "begin",
     // The driver has followed the caller's SET, and cannot see the commands of `resetTo`.
     ...isOwn ? [CLEAR] : [],
     ...expected === undefined ? [] : [checkSettings(expected, [...known.keys()])],
     resetTo({ settings }, ""),
-    notTransactional(pool),
+    NOT_TRANSACTIONAL,
     "commit",
     "select pg_catalog.pg_backend_pid()",
   ];

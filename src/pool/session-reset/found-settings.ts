@@ -18,7 +18,7 @@ where source = 'session' and setting is distinct from reset_val and name !~ '^tr
 union all values ('session_authorization', 1), ('role', 2)) as own`;
 
 /** An expression for the settings that are `known` of the process that it reaches, or else for the present ones. */
-export function settingsOfProcess(known: ReadonlyMap<number, string>): string {
+function settingsOfProcess(known: ReadonlyMap<number, string>): string {
   const cases = Array.from(known, ([processId, found]) => `when ${processId} then '${found}' `);
   if (cases.length === 0) return `(${READ_SETTINGS})`;
   return `case pg_catalog.pg_backend_pid() ${cases.join("")}else (${READ_SETTINGS}) end`;

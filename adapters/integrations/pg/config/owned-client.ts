@@ -27,7 +27,7 @@ const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
 
 const shared = new Map<string, Shared>();
 /** The writes to each database, so that a read on a replica sees the writes of other pools and of ended clients. */
-const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
+const writes = new Map<string, SharedWrites>();
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
@@ -74,18 +74,16 @@ function create(current: () => Server, countClients?: () => number): Owned {
   const written = recentEntry(
     writes,
     `${host}:${port}/${database}`,
-    () => ({ count: 0, hasWarned: false }),
+    () => ({ count: 0 }),
     MAX_ENTRIES,
   );
   const { bookmarks, client } = db["~sessionOfTools"]["~parts"];
   if (bookmarks !== undefined) bookmarks.own.shared = written;
-  client.hasWarnedOfPooler = written.hasWarned;
   return {
     db,
     // In Workers a login belongs to one request, and is sent together with its first statement.
     reach: isWorkerd ? undefined : new NewClients(client, logins, countClients).admit,
     async close() {
-      written.hasWarned ||= client.hasWarnedOfPooler === true;
       const { underway, next = underway } = client.scope.pending.positionQueries;
       if (next !== undefined) await wait(client, undefined, POSITION_MS, next);
       await Promise.all([closeClient(db), ...logins.map((login) => login.close())]);

@@ -9,6 +9,7 @@ import type { NativeSession } from "../../../../src/entries/native-session.ts";
 import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
 import { isKnown } from "../../../../src/statement/functions/known-functions.ts";
 import { effectsByKeywords, type StateEffects } from "../../../../src/statement/session/code.ts";
+import { type LocksOfCode, locksOfCode } from "../locks/lock-call.ts";
 import { namesIn } from "./names.ts";
 import { epochMs } from "../../../shared/runtimes/prerender.ts";
 
@@ -28,11 +29,13 @@ export interface HiddenEffects extends StateEffects {
   readonly locks: boolean;
 }
 
+export interface CatalogEffects extends HiddenEffects, LocksOfCode {}
+
 /**
  * For one name: its effects, and in `names` the objects that its functions use. For a total of several names (`totalOf`):
  * their combined effects, and in `names` those that are missing from the cache or have expired.
  */
-type Entry = Record<keyof HiddenEffects, boolean> & { askedAt: number; names: Set<string> };
+type Entry = Record<keyof CatalogEffects, boolean> & { askedAt: number; names: Set<string> };
 type Entries = Map<string, Entry>;
 type Ask = (text: string) => Promise<readonly unknown[]>;
 
@@ -66,7 +69,7 @@ export class Catalog {
    * Answers from the cache, and refreshes expired names in the background. After twice `MAX_AGE_MS` it returns
    * `undefined`.
    */
-  effectsOf(names: readonly string[]): HiddenEffects | undefined {
+  effectsOf(names: readonly string[]): CatalogEffects | undefined {
     const { totals, entries } = this.#cache;
     let total = totals.get(names);
     if (total === undefined) {
@@ -81,7 +84,7 @@ export class Catalog {
   }
 
   /** Looks up the missing and expired names, through `ask` if given. Resolves to `undefined` after a failure. */
-  async lookUp(names: readonly string[], ask?: Ask): Promise<HiddenEffects | undefined> {
+  async lookUp(names: readonly string[], ask?: Ask): Promise<CatalogEffects | undefined> {
     const total = totalOf(names, this.#cache.entries);
     if (total.names.size === 0) return total;
     // A client with a connection must not wait for a batch, which may itself be waiting for that connection.
@@ -132,7 +135,15 @@ export class Catalog {
 }
 
 function emptyEntry(askedAt: number): Entry {
-  return { sets: false, holds: false, locks: false, askedAt, names: new Set() };
+  return {
+    sets: false,
+    holds: false,
+    locks: false,
+    takesLock: false,
+    releasesLock: false,
+    askedAt,
+    names: new Set(),
+  };
 }
 
 function totalOf(names: readonly string[], entries: Entries): Entry {
@@ -142,6 +153,8 @@ function totalOf(names: readonly string[], entries: Entries): Entry {
     total.sets ||= entry.sets;
     total.holds ||= entry.holds;
     total.locks ||= entry.locks;
+    total.takesLock ||= entry.takesLock;
+    total.releasesLock ||= entry.releasesLock;
     total.askedAt = Math.min(total.askedAt, entry.askedAt);
     if (now - entry.askedAt >= MAX_AGE_MS) total.names.add(name);
     for (const next of entry.names) reached.add(next);
@@ -168,6 +181,9 @@ function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Ent
     // A function that also unlocks is taken to need its lock only while it runs.
     entry.locks ||= /\blisten\b/i.test(code) ||
       /advisory_lock/i.test(code) && !/advisory_unlock/i.test(code);
+    const { takesLock, releasesLock } = locksOfCode(code);
+    entry.takesLock ||= takesLock;
+    entry.releasesLock ||= releasesLock;
     addUsedNames(entry.names, row);
   }
   return entry;

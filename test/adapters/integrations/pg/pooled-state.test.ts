@@ -1,4 +1,4 @@
-/** Behind a transaction pooler, advisory locks and state that a transaction removes itself run as with `pg`. */
+/** Behind a transaction pooler, state that a transaction removes itself runs as with `pg`. */
 
 import pg from "pg";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -65,18 +65,18 @@ describe.skipIf(whyNoPooler())("session state of holdfast/pg behind PgBouncer", 
     ["begin", TENANT, TEMP, "rollback", "begin", "select 1", "commit"],
     ["begin", TENANT, "select 1 / 0", "commit"],
     ["begin", TEMP, "drop table work", "savepoint a", "select 1 / 0", "rollback to a", "commit"],
-  ].map((texts) => [texts]))("runs with one warning: %j", async (texts) => {
+  ].map((texts) => [texts]))("runs without a warning: %j", async (texts) => {
     const { client, bare, warned } = await behindPooler();
     expect(await outcomes(client, texts)).toEqual(await outcomes(the.other, texts));
     expect(await valueOf(bare, LOOK)).toBe(CLEAN);
-    expect(warned.mock.calls).toEqual([[expect.stringContaining("is a pooler")]]);
+    expect(warned).not.toHaveBeenCalled();
   });
 
   test.each([
     ["set role $user", "reset all", "commit"],
     ["set role $user", "set local role none", "commit and chain"],
     ["set search_path = a", "select 1; commit"],
-    ["select set_config('app.tenant', 'a', false), pg_advisory_lock(8)", "end"],
+    ["select set_config('app.tenant', 'a', false), 1", "end"],
     [TENANT, "savepoint a", "reset app.tenant", "rollback to a", "commit"],
     [TENANT, "savepoint a", "select 1 / 0", "reset all", "rollback to a; commit"],
     [TENANT, "commit; begin"],
@@ -97,6 +97,7 @@ describe.skipIf(whyNoPooler())("session state of holdfast/pg behind PgBouncer", 
     [`${LOCK}; ${TENANT}; select 1`],
     [`begin; ${TENANT}; commit; begin`],
     ["begin", "listen news"],
+    ["begin", "select set_config('app.tenant', 'a', false), pg_advisory_lock(8)"],
     ["begin", "select set_config('ro' || 'le', '$user', false)"],
   ].map((texts) => [texts]))("refuses at once: %j", async (texts) => {
     const { client, bare } = await behindPooler();

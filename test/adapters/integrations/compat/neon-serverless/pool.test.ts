@@ -267,6 +267,24 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     expect(await program(dropIn)).toEqual(await program(driver));
   });
 
+  test.each([false, true])("pool.query() refuses begin, with poolQueryViaFetch: %s", async (is) => {
+    neonConfig["poolQueryViaFetch"] = is;
+    await expect(poolOf().query("/* traced */ begin")).rejects.toMatchObject({
+      code: "USAGE",
+      message: expect.stringContaining("pool.connect()"),
+    });
+  });
+
+  test.each([true, false])("a released transaction is rolled back, awaited: %s", async (is) => {
+    const pool = poolOf(), client = await pool.connect();
+    await client.query("begin");
+    const sent = client.query("set local application_name = abandoned");
+    if (is) await sent;
+    client.release();
+    const { rows } = await pool.query("show application_name");
+    expect(rows).not.toEqual([{ application_name: "abandoned" }]);
+  });
+
   test("a pool on a holdfast client has its sessions, also with poolQueryViaFetch", async () => {
     neonConfig["poolQueryViaFetch"] = driver.neonConfig.poolQueryViaFetch = true;
     await using db = connect(place.double.options());
