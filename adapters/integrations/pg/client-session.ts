@@ -26,7 +26,6 @@ import {
   SessionLoss,
 } from "./session-loss.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { LockUse } from "./locks/lock-call.ts";
 import { type PendingLock, PooledLocks } from "./locks/pooled-locks.ts";
 import type { BoundStatement, RawStatementResult, RunResult } from "./messages.ts";
 import { type HoldingClient, OwnConnection } from "./own-connection.ts";
@@ -335,7 +334,7 @@ export class ClientSession implements HoldingClient {
   #needsReserved(needs: SessionNeeds): boolean {
     const { session } = this.#group;
     if (needs.connection || this.own.state.isPresent) return true;
-    if (needs.lockUse && this.#usesLocks(needs.lockUse)) return true;
+    if (needs.lockHint && this.#usesLocks(needs)) return true;
     // Notices arrive only on a reserved connection. Plain reads forgo notices so that they can still use replicas.
     const wantsNotices = (!needs.isPlainRead || this.own.isSticky) && this.#listener.wantsNotices();
     // Over HTTP the server session ends with the statement, so unchecked functions need a reservation beforehand.
@@ -344,9 +343,9 @@ export class ClientSession implements HoldingClient {
     return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
   }
 
-  /** A transaction's lock matters only beside one that the client holds on its second connection. */
-  #usesLocks({ action }: LockUse): boolean {
-    return action !== "xact" || this.#locks.held.isHeld;
+  /** A transaction's lock, or an unlock within a write, matters only beside a lock on the second connection. */
+  #usesLocks({ lockHint }: SessionNeeds): boolean {
+    return lockHint === "session" || this.#locks.held.isHeld;
   }
 
   #optionsOf(bound: BoundStatement, { classification }: Plan): NativeOptions {
@@ -375,10 +374,9 @@ export class ClientSession implements HoldingClient {
     if (loss && (!reservation || loss.rethrowsFor(bound.text))) return Promise.reject(loss.error);
     const forSession = state.isNeeded || needs.connection || hasEffects(needs.effects) ||
       wantsSettings || needs.names.length > 0 || bound.evaluation?.onSession === true;
-    const { lockUse } = needs;
     const run = (on: Reservation) =>
-      lockUse && this.#usesLocks(lockUse)
-        ? this.#runLock(on, statement, lockUse, forSession)
+      needs.lockHint && this.#usesLocks(needs)
+        ? this.#runLock(on, statement, forSession)
         : this.#reserved.run(on, statement, this.#caller.settings, forSession);
     if (!reservation) return this.#reserve(plan.classification.intent).then(run);
     const ready = needs.isControl ? undefined : this.#limiting.ready();
@@ -388,7 +386,6 @@ export class ClientSession implements HoldingClient {
   async #runLock(
     reserved: Reservation,
     statement: Statement,
-    use: LockUse,
     forSession: boolean,
   ): Promise<RunResult> {
     await this.#locks.testPooler(reserved);
@@ -396,7 +393,7 @@ export class ClientSession implements HoldingClient {
     if (isReplaced) this.own.unreserve();
     const on = isReplaced ? await this.#reserve("write") : reserved;
     const send = (one: Statement) => this.#reserved.run(on, one, this.#caller.settings, forSession);
-    return await this.#locks.run(on, statement, use, send);
+    return await this.#locks.run(on, statement, send);
   }
 
   #reserve(intent: Plan["classification"]["intent"]): Promise<Reservation> {

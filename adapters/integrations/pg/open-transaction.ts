@@ -6,6 +6,7 @@
  */
 
 import { UsageError } from "../../../src/errors.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
 import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
 import type { ClientConnection, PgQuery } from "./connection.ts";
 import { nextTick } from "./platform.ts";
@@ -27,12 +28,17 @@ export function hasOneClient({ options }: PoolLike): boolean {
   return Number(options.max) === 1;
 }
 
-/** Whether `pool.query()` has to refuse its first argument, which is a text or an object with one. */
-export function leavesOpen(pool: PoolLike, query: unknown): boolean {
+/** Whether `pool.query()` has to refuse its first argument, which is a text or an object with one. `planOf` saves reading it again. */
+export function leavesOpen(
+  pool: PoolLike,
+  query: unknown,
+  planOf?: (text: string) => Plan | undefined,
+): boolean {
   const text = typeof query === "string" ? query : (query as { text?: unknown } | undefined)?.text;
   if (typeof text !== "string" || !MAY_BEGIN.test(text) || hasOneClient(pool)) return false;
   if (!MAY_BE_SCRIPT.test(text) && transactionCommand(text, "postgres") === undefined) return false;
-  return controlOf(text, "postgres").leavesOpen;
+  const plan = planOf?.(text);
+  return (plan ? plan.control : controlOf(text, "postgres"))?.leavesOpen === true;
 }
 
 /** Fails the `pool.query()` that has these arguments, by its callback or its promise. */

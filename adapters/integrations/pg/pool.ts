@@ -197,8 +197,12 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       checkouts.followSuspension();
     }
 
+    /** `undefined` if the pool cannot start, which its `connect()` reports. */
+    readonly #planOf = (text: string) =>
+      this.ending ? undefined : quietly(() => this.#ensureStarted().group.session.planOf(text));
+
     override query(...args: unknown[]): never {
-      if (leavesOpen(this, args[0])) return refuseQuery(args) as never;
+      if (leavesOpen(this, args[0], this.#planOf)) return refuseQuery(args) as never;
       return super.query(...args as [never]) as never;
     }
 

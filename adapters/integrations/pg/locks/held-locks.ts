@@ -164,11 +164,10 @@ export class HeldLocks {
     deadline: Deadline,
   ): Promise<boolean> {
     const hasKey = this.excludes({ key: lock.key, isShared: false });
-    const held = [...this.#held.values()];
     for (let attempts = 1;; attempts++) {
       const found = await connection.tryLock(lock, hasKey);
       if (found === "taken" || !waits) return found === "taken";
-      if (found === "busy" && await connection.waitFor(lock, held, deadline.leftForLockMs)) {
+      if (found === "busy" && await connection.waitFor(lock, deadline.leftForLockMs)) {
         return true;
       }
       await deadline.pauseForLock(found === "busy" ? 1 : attempts);

@@ -57,15 +57,27 @@ function actionOf(name: string): LockAction | undefined {
 
 const takes = (name: string): boolean => actionOf(name) === "lock" || actionOf(name) === "try";
 const releases = (name: string): boolean => actionOf(name)?.startsWith("unlock") === true;
+const isOfSession = (name: string): boolean => takes(name) || releases(name);
 
-export function lockUseOf({ text, effects = [] }: Plan): LockUse | undefined {
+/** `session`: the plan shows a session's lock or unlock, or a DO block may have one. `maybe`: the text may name a lock function. */
+export type LockHint = "session" | "maybe";
+
+/** Does not read the text again. */
+export function lockHintOf({ text, effects = [] }: Plan): LockHint | undefined {
   if (!MAY_LOCK.test(text)) return undefined;
+  const isShown = effects.some(({ verb, calls }) => verb === "do" || calls.some(isOfSession));
+  return isShown ? "session" : "maybe";
+}
+
+export function lockUseOf({ text, effects }: Plan): LockUse | undefined {
   const call = readPlainCall(text);
   if (call !== undefined) return call;
-  for (const { verb, start, end, calls } of effects) {
+  // The plan of a plain write lists no calls.
+  const statements = effects ?? [{ verb: "", start: 0, end: 0, calls: callsIn(text, false) }];
+  for (const { verb, start, end, calls } of statements) {
     const inBlock = verb === "do" ? locksOfCode(text.slice(start, end)) : undefined;
     if (inBlock && inBlock.takesLock !== inBlock.releasesLock) return { action: "other", by: "DO" };
-    const name = calls.find((one) => takes(one) || releases(one));
+    const name = calls.find(isOfSession);
     if (name !== undefined) return { action: "other", by: `${name}()` };
   }
   return undefined;
@@ -78,16 +90,16 @@ export interface LocksOfCode {
 }
 
 export function locksOfCode(code: string): LocksOfCode {
-  const calls = callsIn(code);
+  const calls = callsIn(code, true);
   return { takesLock: calls.some(takes), releasesLock: calls.some(releases) };
 }
 
-/** Also searches the strings, which may be code. */
-function callsIn(code: string): string[] {
+/** `hasCode`: its strings may be code too. */
+function callsIn(code: string, hasCode: boolean): string[] {
   if (!MAY_LOCK.test(code)) return [];
   const { tokens } = tokenize(code, "postgres");
   return tokens.flatMap(({ kind, text, start, end }, at) => {
-    if (kind === "string") return callsIn(contentOf(code.slice(start, end)));
+    if (kind === "string" && hasCode) return callsIn(contentOf(code.slice(start, end)), true);
     return isMark(tokens[at + 1], "(") ? [text] : [];
   });
 }

@@ -4,7 +4,8 @@
  * session afterwards. It is opened beside the pool, which may be full.
  *
  * CREATE INDEX CONCURRENTLY waits for the end of every transaction in which it sees a snapshot. So this one is READ
- * COMMITTED, uses the simple protocol, whose portals do not stay open, and sends no query while it only holds its locks.
+ * COMMITTED, uses the simple protocol, whose portals do not stay open, and is replaced by a new one from time to
+ * time, in case one of its few queries was seen.
  *
  * @module
  */
@@ -33,6 +34,8 @@ export type LockServer = Pick<Reservation, "scope" | "terms"> & {
 
 /** A pooler may limit how long a transaction is idle, in whole seconds (PgBouncer's `idle_transaction_timeout`). */
 const HEARTBEAT_MS = 500;
+/** How often a heartbeat replaces the transaction (our choice). */
+const RENEW_EVERY = 20;
 /** After this time without an answer the connection counts as lost (our choice). */
 const ANSWER_MS = 30_000;
 /** The longest wait for the rollback that releases the locks. The connection is closed in any case (our choice). */
@@ -57,7 +60,10 @@ export class LockConnection {
   /** The end of the last request. Never rejects. */
   #answered: Promise<unknown> = Promise.resolve();
   #state: "idle" | "in transaction" | "closed" = "idle";
+  /** The locks that the transaction has. */
+  #locks: readonly Lock[] = [];
   #isBusy = false;
+  #beats = 0;
   #heartbeat: ReturnType<typeof setTimeout> | undefined;
 
   static async open(server: LockServer): Promise<LockConnection> {
@@ -91,6 +97,7 @@ export class LockConnection {
   /** Releases all locks, and the server session. */
   async rollBack(): Promise<void> {
     if (!this.isClosed) this.#state = "idle";
+    this.#locks = [];
     await this.#send("rollback");
   }
 
@@ -109,14 +116,16 @@ export class LockConnection {
       `select ${hasKey ? attempt : `case when not ${isOnSession(lock)} then ${attempt} end`}`,
     );
     if (row?.[0] === null) return "inherited";
-    return row?.[0] === "t" ? "taken" : "busy";
+    if (row?.[0] !== "t") return "busy";
+    this.#locks = [...this.#locks, lock];
+    return "taken";
   }
 
   /**
    * Waits in the server for a short time, so that the server can find a deadlock. Resolves to whether it has the lock.
    * The transaction is then a new one, in case CREATE INDEX CONCURRENTLY has seen the wait's snapshot.
    */
-  async waitFor(lock: Lock, held: readonly Lock[], limitMs: number): Promise<boolean> {
+  async waitFor(lock: Lock, limitMs: number): Promise<boolean> {
     const timeout = `least(${TURN_MS}, ${
       Math.max(1, Math.ceil(Math.min(limitMs, ANSWER_MS / 2)))
     })::int8::text`;
@@ -127,29 +136,18 @@ export class LockConnection {
       );
     } catch (error) {
       if (this.isClosed) throw error;
-      await this.keepOnly(held, "rollback to attempt; ");
+      await this.keepOnly(this.#locks, "rollback to attempt; ");
       if (error instanceof Failure && error.code === LOCK_NOT_AVAILABLE) return false;
       throw error;
     }
-    await this.keepOnly([...held, lock]);
+    await this.keepOnly([...this.#locks, lock]);
     return true;
   }
 
-  /**
-   * Replaces the transaction by one that has these of its locks. The session holds them in between, and the pooler sees no
-   * end of a transaction, because it is all one request.
-   */
+  /** Replaces the transaction by one that has these of its locks. `first` is sent in front. */
   async keepOnly(locks: readonly Lock[], first = ""): Promise<void> {
-    const each = (name: string) => locks.map((lock) => `select ${callOf(name, lock)}`);
-    const commands = [
-      ...each("pg_advisory_lock"),
-      "rollback",
-      BEGIN,
-      ...each("pg_advisory_xact_lock"),
-      ...each("pg_advisory_unlock"),
-      WITHOUT_TIMEOUTS,
-    ];
-    await this.#send(first + commands.join("; ")).catch((error: Error) => {
+    this.#locks = locks;
+    await this.#send(first + renewalWith(locks)).catch((error: Error) => {
       this.#lose(error);
       throw error;
     });
@@ -196,9 +194,11 @@ export class LockConnection {
 
   /** SHOW takes no snapshot. */
   readonly #beat = (): void => {
-    this.#enqueue("show transaction_isolation", ANSWER_MS).catch((error: Error) =>
-      this.#lose(error)
-    );
+    this.#beats++;
+    const text = this.#beats % RENEW_EVERY === 0
+      ? renewalWith(this.#locks)
+      : "show transaction_isolation";
+    this.#enqueue(text, ANSWER_MS).catch((error: Error) => this.#lose(error));
   };
 
   #lose(error: Error): void {
@@ -209,6 +209,19 @@ export class LockConnection {
     this.#connection.destroy();
     this.onLost?.(error);
   }
+}
+
+/** The session holds the locks between the two transactions. The pooler sees no end of one, because this is one request. */
+function renewalWith(locks: readonly Lock[]): string {
+  const each = (name: string) => locks.map((lock) => `select ${callOf(name, lock)}`);
+  return [
+    ...each("pg_advisory_lock"),
+    "rollback",
+    BEGIN,
+    ...each("pg_advisory_xact_lock"),
+    ...each("pg_advisory_unlock"),
+    WITHOUT_TIMEOUTS,
+  ].join("; ");
 }
 
 function callOf(name: string, { key, isShared }: Lock): string {

@@ -16,7 +16,7 @@ import type { RawStatementResult, RunResult } from "../messages.ts";
 import type { Statement } from "../reserved-statements.ts";
 import { needsOf } from "../state/needs.ts";
 import { HeldLocks, type Limit } from "./held-locks.ts";
-import type { LockCall, LockUse } from "./lock-call.ts";
+import { type LockCall, lockUseOf } from "./lock-call.ts";
 import type { Lock, LockServer } from "./lock-connection.ts";
 import { heldTwice, lateLock, notPlain, timedOut } from "./lock-errors.ts";
 
@@ -81,12 +81,12 @@ export class PooledLocks {
   async run(
     reservation: Reservation,
     statement: Statement,
-    use: LockUse,
     send: (statement: Statement) => Promise<RunResult>,
   ): Promise<RunResult> {
     const lending = this.#lendingOf(reservation) ?? "unknown";
     const { scope, terms, endpoint } = reservation;
-    if (lending === "kept" || !endpoint) return await send(statement);
+    const use = lending === "kept" ? undefined : lockUseOf(statement.plan);
+    if (!use || !endpoint) return await send(statement);
     if (use.action === "other") throw notPlain(endpoint, lending, use.by);
     const plan = this.#group.session.planOf(use.keyText);
     const bound = { ...statement.bound, text: plan.text, receiver: undefined };

@@ -11,7 +11,7 @@ import {
   STILL_HOLDS,
   visibleEffects,
 } from "../../../shared/postgres/sql/session-effects.ts";
-import { type LockUse, lockUseOf } from "../locks/lock-call.ts";
+import { type LockHint, lockHintOf } from "../locks/lock-call.ts";
 import { commandsOf } from "../settings/carried-settings.ts";
 import type { HiddenEffects } from "./catalog.ts";
 import { HAS_CODE, namesOf } from "./names.ts";
@@ -47,7 +47,7 @@ export interface SessionNeeds {
   readonly definesState: boolean;
   /** Whether the statement mentions `pg_cancel_backend`. */
   readonly cancels: boolean;
-  readonly lockUse: LockUse | undefined;
+  readonly lockHint: LockHint | undefined;
 }
 
 const PROCESS = /pg_backend_pid/i;
@@ -121,7 +121,7 @@ function analyse(plan: Plan): SessionNeeds {
     changesSchema,
     definesState,
     cancels: CANCELS.test(text),
-    lockUse: lockUseOf(plan),
+    lockHint: lockHintOf(plan),
   };
 }
 

@@ -10,6 +10,8 @@ import { ground, valueOf } from "./ground.ts";
 
 const the = ground("create table written (n int)");
 const LIMIT = { connectionTimeoutMillis: 700 };
+/** Such a pool's `query()` takes a `begin`. */
+const OF_ONE = { ...LIMIT, max: 1 };
 /** No other limit ends a wait before the test's own timeout. */
 const PATIENT = { buffer: { windowMs: 300_000 } };
 const ignore = (): void => {};
@@ -23,14 +25,14 @@ function holdfastAt(url: string) {
 }
 
 function poolAt(connectionString: string): pg.Pool {
-  const pool = new Pool({ connectionString, ...LIMIT, holdfast: PATIENT }).on("error", ignore);
+  const pool = new Pool({ connectionString, ...OF_ONE, holdfast: PATIENT }).on("error", ignore);
   onTestFinished(() => pool.end());
   return pool;
 }
 
 const CALLERS: Record<string, (url: string) => pg.Pool | Promise<pg.ClientBase>> = {
   "a pool": poolAt,
-  "a pool over a holdfast": (url) => new Pool(holdfastAt(url), LIMIT).on("error", ignore),
+  "a pool over a holdfast": (url) => new Pool(holdfastAt(url), OF_ONE).on("error", ignore),
   async "a checked-out client"(url) {
     const client = await new Pool(holdfastAt(url), LIMIT).connect();
     return client.on("error", ignore);

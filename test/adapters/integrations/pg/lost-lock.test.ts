@@ -39,7 +39,7 @@ const config = { connectionString: process.argv[1], query_timeout: 2000 }, SLOW 
 const LOCK = "select pg_advisory_lock_shared(20)";
 let key = 20;
 async function job(kind, texts) {
-  const pool = kind === "Client" ? undefined : new Pool(config);
+  const pool = kind === "Client" ? undefined : new Pool({ ...config, max: 1 });
   const client = kind === "pool.query" ? pool : await (pool ?? new Client(config)).connect();
   const query = kind === "callback" ? promisify(client.query.bind(client)) : (text) => client.query(text);
   for (const text of texts) await query(text);
@@ -47,8 +47,8 @@ async function job(kind, texts) {
   await (kind === "abort" ? pool.holdfast.withSession(slow, { signal: AbortSignal.timeout(200) }) : slow());
   if (texts.includes("begin")) await query("rollback");
   if (client !== pool) console.log(await query("select 1").then(() => "answers", () => "refuses"));
-  await pool?.query("select 1");
   client.release?.();
+  await pool?.query("select 1");
   await (pool ?? client).end();
 }
 await Promise.all(["Client", "Pool", "callback", "abort", "pool.query"].flatMap((kind) =>

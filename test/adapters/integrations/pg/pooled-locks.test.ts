@@ -4,6 +4,9 @@ import { Kysely, PostgresDialect, sql } from "kysely";
 import { Migrator } from "kysely/migration";
 import pg from "pg";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { connect as connectNeon } from "../../../../adapters/connectors/neon/mod.ts";
+import { Pool as NeonPool } from "../../../../adapters/integrations/compat/neon-serverless/mod.ts";
+import { startDouble } from "../../connectors/neon/double.ts";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { until } from "../../../support/cluster/mod.ts";
@@ -188,6 +191,35 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
     await direct.query(text);
   });
 
+  test("an unlock within a write is refused, and a text that only names one runs", async () => {
+    const client = await (await behindPooler()).client();
+    await client.query(lock(7));
+    await expect(client.query("insert into written values (1) returning pg_advisory_unlock(7)"))
+      .rejects.toMatchObject({ code: "USAGE" });
+    await client.query("select 'pg_advisory_unlock(7)'");
+    await client.query("create view unlocking as select pg_advisory_unlock(7)");
+    expect(await isFree(7)).toBe(false);
+  });
+
+  test("Neon's Pool holds its lock in the same way", async () => {
+    const place = await behindPooler(), double = await startDouble(Number(new URL(place.url).port));
+    closers.push(() => double.close());
+    const db = connectNeon(double.options());
+    closers.push(() => db.close());
+    const pool = new NeonPool(db), [first, second] = [await pool.connect(), await pool.connect()];
+    closers.push(() => [first, second].map((one) => one.release(true)));
+    const answers = [];
+    for (
+      const [one, text] of [[first, tryLock(7)], [second, tryLock(7)], [first, unlock(7)], [
+        second,
+        tryLock(7),
+      ]] as const
+    ) {
+      answers.push((await one.query(`${text} as got`)).rows[0].got);
+    }
+    expect(answers).toEqual([true, false, true, true]);
+  });
+
   test("in session mode every form runs, on the client's only session", async () => {
     const place = await behindPooler({ mode: "session", size: 2 });
     const client = await place.client();
@@ -258,7 +290,9 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
     test("a running statement fails when the lock is lost", async () => {
       const client = await (await behindPooler()).client();
       await client.query(lock(7));
-      const running = client.query("select pg_sleep(60)").catch((error: unknown) => error);
+      await the.other.query("begin; lock table jobs");
+      closers.push(() => the.other.query("rollback"));
+      const running = client.query("table jobs").catch((error: unknown) => error);
       await the.other.query(TERMINATE);
       expect(await running).toBeInstanceOf(Error);
     });
@@ -353,6 +387,22 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
       expect(await isFree(8), "the waiter's other lock").toBe(false);
       await holder.query(unlock(7));
       await Promise.all(waited);
+    });
+
+    test("a transaction that CREATE INDEX CONCURRENTLY may wait for is replaced", async () => {
+      const client = await (await behindPooler()).client();
+      await client.query(lock(7));
+      const transaction = () => valueOf(the.other, `select min(virtualtransaction) ${ADVISORY}`);
+      const first = await transaction();
+      await until(async () => await transaction() !== first, {
+        what: "a new transaction",
+        timeoutMs: 25_000,
+      });
+      expect([await isFree(7), await valueOf(client, unlock(7)), await isFree(7)]).toEqual([
+        false,
+        true,
+        true,
+      ]);
     });
 
     test("a deadlock fails one client, which keeps its other lock", async () => {

@@ -170,8 +170,8 @@ describe.skipIf(missing)(`a pool over a primary and a replica ${missing ?? ""}`,
     expect(free).toMatchObject({ is: true });
   });
 
-  test("rolls back a transaction sent through pool.query(), as pg does", async () => {
-    const own = new Pool(db);
+  test("rolls back a transaction sent through pool.query() with max: 1, as pg does", async () => {
+    const own = new Pool(db, { max: 1 });
     for (const text of ["begin", "insert into notes (text) values ('lost')", "rollback"]) {
       await own.query(text);
     }

@@ -86,6 +86,11 @@ function withoutViews(heard: unknown): string {
   return [heard].flat().filter((one) => one !== "notice 00000: heard view").join();
 }
 
+/** What was heard, without the warnings of unlocks that found no lock. */
+function withoutUnlocks(heard: unknown): string {
+  return [heard].flat().filter((one) => !String(one).includes("you don't own a lock")).join();
+}
+
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
@@ -237,6 +242,20 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) =>
       difference.point.setting.topology === "pgpool" &&
       difference.point.program.onConnect !== undefined && ends(difference, /^25006$/),
+  },
+  "Pooled locks": {
+    matches: (difference) => {
+      const { aspect, expected, actual, point: { setting, statements } } = difference;
+      return setting.topology === "pooler" &&
+        (aspect === "heard"
+          ? withoutUnlocks(expected) === withoutUnlocks(actual)
+          : isRefused(difference) && mentions(statements, /pg_advisory_unlock/));
+    },
+  },
+  "Open transactions": {
+    matches: (difference) =>
+      isRefused(difference) && difference.point.place === "call" &&
+      String(difference.outcomes?.[1].error).includes("cannot leave a transaction open"),
   },
   "Process id": {
     matches: ({ aspect, actual, point: { setting, ownHistory } }) =>
