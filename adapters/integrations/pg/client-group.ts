@@ -10,10 +10,10 @@ import type { Session } from "../../../src/session.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../shared/query-builders/session.ts";
 import {
   AbortListeners,
+  type Lending,
   NativeSession,
   type RequestScope,
 } from "../../../src/entries/native-session.ts";
-import type { Lending } from "../../../src/health/detect-pooler.ts";
 import type { LostTenant } from "./config/lost-tenant.ts";
 import { type DriverErrors, isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";

@@ -8,7 +8,6 @@
 import { UsageError } from "../../../src/errors.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import { controlOf, transactionCommand } from "../../../src/statement/transaction-control.ts";
-import type { ClientConnection, PgQuery } from "./connection.ts";
 import { nextTick } from "./platform.ts";
 
 /** Quick filters, so that few texts are read for this. */
@@ -54,8 +53,8 @@ export function refuseQuery([, second, third]: readonly unknown[]): Promise<neve
  * An entry for the queue of a client that is checked out while its last caller's statements still run. It stands between
  * the two callers' statements, and rolls back if a transaction is open when its turn comes.
  */
-export class RollbackIfOpen implements PgQuery {
-  submit(connection: ClientConnection): void {
+export class RollbackIfOpen {
+  submit(connection: { rollBackIfOpen(): void }): void {
     connection.rollBackIfOpen();
   }
 

@@ -35,6 +35,8 @@ export interface LockRequest {
   /** False for `pg_try_advisory_lock()`. */
   readonly waits: boolean;
   readonly isInTransaction: boolean;
+  /** The pooler may be in session mode, where the client's own connection may have its last session. */
+  readonly mayKeepSession: boolean;
   /** The caller's timeout, and the server's `statement_timeout`. */
   readonly limits: readonly Limit[];
   /** The server's `lock_timeout`. */
@@ -115,9 +117,11 @@ export class HeldLocks {
   }
 
   async #takeFirst(request: LockRequest, deadline: Deadline): Promise<boolean> {
-    const { server, lock, waits, isInTransaction } = request;
+    const { server, lock, waits, isInTransaction, mayKeepSession } = request;
     const noSession = () => noSecondSession(server.endpoint);
-    const limit = isInTransaction ? { ms: IN_TRANSACTION_MS, error: noSession } : undefined;
+    const limit = isInTransaction || mayKeepSession
+      ? { ms: IN_TRANSACTION_MS, error: noSession }
+      : undefined;
     const connection = this.#connection = await deadline.open(limit);
     const loginMs = Math.min(deadline.elapsedMs, SPARE_WAITS.maxMs);
     const attempt = async (number: number): Promise<Attempt> => {

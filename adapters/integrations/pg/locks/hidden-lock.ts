@@ -5,12 +5,12 @@
  * @module
  */
 
-import { lendingFor } from "../../../../src/call/refuse-session-state.ts";
 import {
   clientFailure,
   type HealthEndpoint,
   knownLending,
   type Lease,
+  lendingFor,
 } from "../../../../src/entries/native-session.ts";
 import type { ClientGroup } from "../client-group.ts";
 import type { LocksOfCode } from "./lock-call.ts";

@@ -11,13 +11,16 @@
  */
 
 import { boundOf, withTimeout } from "../../../../src/async/wait.ts";
-import type { HealthEndpoint, Reservation } from "../../../../src/entries/native-session.ts";
+import {
+  type HealthEndpoint,
+  openConnection,
+  type Reservation,
+  sendText,
+  watchLimits,
+} from "../../../../src/entries/native-session.ts";
 import { Failure } from "../../../../src/model/failure.ts";
 import type { RawRow } from "../../../../src/model/result.ts";
-import { openConnection } from "../../../../src/pool/open-connection.ts";
-import { sendText } from "../../../../src/pool/send.ts";
 import type { Connection } from "../../../../src/ports/connector.ts";
-import { watchLimits } from "../../../../src/transactions/reserve-limits.ts";
 import { clearTimeout, setTimeout } from "../platform.ts";
 import { LOST } from "../to-pg-error.ts";
 

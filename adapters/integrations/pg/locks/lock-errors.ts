@@ -4,10 +4,12 @@
  * @module
  */
 
-import { poolerError } from "../../../../src/call/refuse-session-state.ts";
-import type { HealthEndpoint } from "../../../../src/entries/native-session.ts";
+import {
+  type HealthEndpoint,
+  type Lending,
+  poolerError,
+} from "../../../../src/entries/native-session.ts";
 import { AbortedError, DeadlineError, ExhaustedError, UsageError } from "../../../../src/errors.ts";
-import type { Lending } from "../../../../src/health/detect-pooler.ts";
 import { Failure } from "../../../../src/model/failure.ts";
 import { LOCK_NOT_AVAILABLE } from "./lock-connection.ts";
 

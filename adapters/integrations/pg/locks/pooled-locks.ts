@@ -7,9 +7,12 @@
  */
 
 import { wait } from "../../../../src/async/wait.ts";
-import { lendingFor } from "../../../../src/call/refuse-session-state.ts";
-import { knownLending, type Reservation } from "../../../../src/entries/native-session.ts";
-import type { Lending } from "../../../../src/health/detect-pooler.ts";
+import {
+  knownLending,
+  type Lending,
+  lendingFor,
+  type Reservation,
+} from "../../../../src/entries/native-session.ts";
 import type { Field, RawRow, Result } from "../../../../src/model/result.ts";
 import type { ClientGroup } from "../client-group.ts";
 import type { RawStatementResult, RunResult } from "../messages.ts";
@@ -131,6 +134,7 @@ export class PooledLocks {
       lock,
       waits: call.action === "lock",
       isInTransaction,
+      mayKeepSession: this.#isUnproven,
       limits: [
         { ms: timeoutMs, error: () => lateLock(timeoutMs) },
         limitOf("statement", statementTimeoutMs),

@@ -118,6 +118,7 @@ describe.skipIf(whyNoCluster())("an open transaction in a pool", () => {
       await answered;
       await until(() => pool.totalCount === 0, { what: "the client's removal" });
       await until(async () => await valueOf(the.other, OPEN) === 0, { what: "the rollback" });
+      expect(await stored()).toEqual([]);
     });
 
     test.each([1, 2, 3])("a commit among the last %i statements counts", async (unawaited) => {

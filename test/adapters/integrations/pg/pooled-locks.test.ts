@@ -7,7 +7,8 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect as connectNeon } from "../../../../adapters/connectors/neon/mod.ts";
 import { Pool as NeonPool } from "../../../../adapters/integrations/compat/neon-serverless/mod.ts";
 import { startDouble } from "../../connectors/neon/double.ts";
-import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
+import { createHoldfast } from "../../../../mod.ts";
+import { connect, postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { until } from "../../../support/cluster/mod.ts";
 import { type PoolerOptions, startPooler, whyNoPooler } from "../../../support/cluster/pooler.ts";
@@ -230,6 +231,19 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
       .toBe(3);
   });
 
+  test("a full pooler in session mode has to be declared as one", async () => {
+    const place = await behindPooler({ mode: "session", size: 1 }), client = await place.client();
+    await expect(client.query(lock(7))).rejects.toMatchObject({
+      code: "EXHAUSTED",
+      message: expect.stringContaining('pooler: "session"'),
+    });
+    await client.end();
+    const endpoints = [{ id: "a", connector: postgres(place.url), pooler: "session" as const }];
+    const db = createHoldfast({ endpoints });
+    closers.push(() => db.close());
+    expect(await valueOf(new Pool(db), tryLock(7))).toBe(true);
+  });
+
   test("a lock that another client has left on the server session is not granted", async () => {
     const place = await behindPooler({ size: 2 }), client = await place.client();
     await (await place.bare()).query(lock(7));
@@ -274,7 +288,7 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
       const lost = new Promise((resolve) => client.once("error", resolve));
       await the.other.query(TERMINATE);
       expect(await lost).toMatchObject({ code: "57P01" });
-      await expect(client.query("commit")).rejects.toThrow();
+      await expect(client.query("commit")).rejects.toThrow("not queryable");
       expect(await valueOf(the.other, "select count(*)::int from written where n = 7")).toBe(0);
     });
 
@@ -352,6 +366,7 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
         for (const text of [lock(key), "table jobs", unlock(key)]) await client.query(text);
         client.release();
       }));
+      expect(await locks()).toEqual([]);
     });
 
     test.each([["select 1", 1], ["begin", 1], ["select 1", 2]])(
@@ -408,13 +423,15 @@ describe.skipIf(whyNoPooler())("advisory locks of holdfast/pg behind PgBouncer",
     test("a deadlock fails one client, which keeps its other lock", async () => {
       const place = await behindPooler(), clients = [await place.client(), await place.client()];
       for (const [key, one] of clients.entries()) await one.query(lock(key));
-      const ends = clients.map((one, key) =>
-        one.query(lock(1 - key)).then(() => "ok", async (error: pg.DatabaseError) => {
-          expect(await valueOf(one, unlock(key))).toBe(true);
-          return error.code;
-        })
-      );
-      expect((await Promise.all(ends)).toSorted()).toEqual(["40P01", "ok"]);
+      const ends = await Promise.all(clients.map(async (one, key) => {
+        const code = await one.query(lock(1 - key)).then(
+          () => "ok",
+          (error: pg.DatabaseError) => error.code,
+        );
+        return [code, await valueOf(one, unlock(key))];
+      }));
+      expect(ends).toContainEqual(["40P01", true]);
+      expect(ends).toContainEqual(["ok", true]);
     });
 
     test.each([
