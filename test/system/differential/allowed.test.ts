@@ -29,6 +29,7 @@ function differenceAfter(call: PastCall, statement: Fragment, end = "ok"): Diffe
       blocksReads: false,
       ownHistory: [],
       overlaps: false,
+      followsOpenRelease: false,
     },
   };
 }

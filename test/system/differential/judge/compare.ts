@@ -17,6 +17,7 @@ export type Event =
   /** DDL has made a function, view or default leave state, so statements without `hidden` may leave some too. */
   | "redefined to leave state"
   | "checked out earlier"
+  | "released in a transaction"
   | "advanced a sequence";
 
 /** Whether a client with this history needs its session. */
@@ -48,6 +49,8 @@ export interface Point {
   readonly ownHistory: readonly Event[];
   /** It is in a transaction that has had savepoints side by side. */
   readonly overlaps: boolean;
+  /** A client has gone back to its pool with an open transaction. */
+  readonly followsOpenRelease: boolean;
 }
 
 export interface Difference {

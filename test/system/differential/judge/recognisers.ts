@@ -254,8 +254,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Open transactions": {
     matches: (difference) =>
+      difference.point.followsOpenRelease ||
       isRefused(difference) && difference.point.place === "call" &&
-      String(difference.outcomes?.[1].error).includes("cannot leave a transaction open"),
+        String(difference.outcomes?.[1].error).includes("cannot leave a transaction open"),
   },
   "Process id": {
     matches: ({ aspect, actual, point: { setting, ownHistory } }) =>

@@ -103,6 +103,7 @@ export class Run {
       blocksReads: this.#held.blocksReads,
       ownHistory: [...target?.history ?? []],
       overlaps: target?.overlaps === true,
+      followsOpenRelease: this.#history.includes("released in a transaction"),
     };
   }
 
@@ -198,6 +199,9 @@ export class Run {
     const isCut = calls.length === 0 && own.history.includes("disconnect") &&
       !needsSession(own.history);
     await Promise.all([...calls, own.client.release(step.destroys || isCut)]);
+    if (!step.destroys && own.client.isInTransaction) {
+      this.#history.push("released in a transaction");
+    }
   }
 
   async #burst(step: Extract<Step, { kind: "burst" }>, path: string): Promise<void> {
