@@ -17,6 +17,7 @@ import { NO_OPTIONS, type QueryOptions } from "../options/call.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { Session } from "../session.ts";
+import type { SessionScope } from "../sessions/state.ts";
 import type { SessionInternals } from "../dispatch/current-session.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
@@ -32,7 +33,11 @@ export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";
 export { suspensionOf } from "../client/suspension.ts";
 export { LeaseOwner } from "../pool/lease-owner.ts";
-export { knownLending } from "../health/detect-pooler.ts";
+export { lendingFor, poolerError } from "../call/refuse-session-state.ts";
+export { openConnection } from "../pool/open-connection.ts";
+export { sendText } from "../pool/send.ts";
+export { watchLimits } from "../transactions/reserve-limits.ts";
+export { knownLending, type Lending } from "../health/detect-pooler.ts";
 export { tellQuietly } from "../observability/event-bus.ts";
 export { clientFailure } from "../pool/pool-failure.ts";
 export { refuseNativeLeak } from "../call/native-leak.ts";
@@ -76,7 +81,7 @@ export class NativeSession {
   }
 
   /** The owner of its connections. Throws a `UsageError` in the global scope of a Worker. */
-  get scope(): object {
+  get scope(): SessionScope {
     return this.#parts.scope;
   }
 

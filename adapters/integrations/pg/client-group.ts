@@ -10,6 +10,7 @@ import type { Session } from "../../../src/session.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../shared/query-builders/session.ts";
 import {
   AbortListeners,
+  type Lending,
   NativeSession,
   type RequestScope,
 } from "../../../src/entries/native-session.ts";
@@ -69,6 +70,10 @@ export class ConnectionUsage {
   clients = 0;
   /** The catalog of all groups that were given a holdfast client, not a session. Many new clients thus share one lookup. */
   catalog: Catalog | undefined;
+  /** The running test of a pooler's mode. */
+  poolerTest: Promise<Lending> | undefined;
+  /** Resolves when no client waits for a pooler's session for its advisory lock. */
+  lastLockTurn: Promise<void> = Promise.resolve();
 }
 
 const FACTS = new WeakMap<object, ClientFacts>();
