@@ -53,7 +53,7 @@ function namesCalledIn(tokens: readonly Token[]): string[] {
 }
 
 /** The code between the quotes of a string. */
-function contentOf(literal: string): string {
+export function contentOf(literal: string): string {
   if (!literal.startsWith("$")) {
     return literal.slice(literal.indexOf("'") + 1, -1).replaceAll("''", "'");
   }

@@ -7,6 +7,7 @@
 
 import { LOCKING, UNLOCKING } from "../../../../src/statement/functions/effects.ts";
 import { tokenize } from "../../../../src/statement/lexer.ts";
+import { contentOf } from "../../../../src/statement/session/locks.ts";
 import {
   afterParenthesis,
   isMark,
@@ -102,14 +103,6 @@ function callsIn(code: string, hasCode: boolean): string[] {
     if (kind === "string" && hasCode) return callsIn(contentOf(code.slice(start, end)), true);
     return isMark(tokens[at + 1], "(") ? [text] : [];
   });
-}
-
-function contentOf(literal: string): string {
-  if (!literal.startsWith("$")) {
-    return literal.slice(literal.indexOf("'") + 1, -1).replaceAll("''", "'");
-  }
-  const tagLength = literal.indexOf("$", 1) + 1;
-  return literal.slice(tagLength, -tagLength);
 }
 
 /** Reads `[with …] select [* from] name(key)[::text] [[as] alias] [from …]`. */
