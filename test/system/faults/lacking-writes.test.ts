@@ -4,14 +4,8 @@ import { describe, expect, test } from "vitest";
 import { connect, postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../mod.ts";
-import {
-  type Cluster,
-  type ClusterNode,
-  failoverGrants,
-  startCluster,
-  until,
-  whyNoCluster,
-} from "../../support/cluster/mod.ts";
+import type { Cluster, ClusterNode } from "../../support/cluster/mod.ts";
+import { failoverGrants, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
