@@ -6,6 +6,8 @@
  */
 
 import { z } from "@hono/zod-openapi";
+import type { StatementBody } from "../../../shared/api-format/statement.ts";
+import { withMigrationLockOfRequest } from "../../../shared/query-builders/migration-lock.ts";
 import { refuseUnlisted } from "../access/allowed-statements.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { JsonBuffer } from "../results/json-buffer.ts";
@@ -17,7 +19,14 @@ import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
 import { neonFormat } from "./reply.ts";
 import { neonRefusal } from "./refusal-text.ts";
-import { batchOptionsOf, passwordIn, rowFormatOf, type SqlBody, statementOf } from "./request.ts";
+import {
+  batchOptionsOf,
+  passwordIn,
+  rowFormatOf,
+  type SqlBody,
+  type SqlStatement,
+  statementOf,
+} from "./request.ts";
 
 // Not a strict object, because other client versions may send more fields.
 const statement = z.object({
@@ -32,6 +41,11 @@ const schema: z.ZodType<SqlBody> = exact<SqlBody>(
       example: { query: "select name from users where id = $1", params: ["1"] },
     }),
 );
+
+/** The statement as it runs. The list of allowed statements is asked about the caller's own text. */
+function toRun(given: SqlStatement): StatementBody {
+  return statementOf({ ...given, query: withMigrationLockOfRequest(given.query) });
+}
 
 /** Adds `POST /sql`, and the middleware that converts its errors to Neon's format. */
 export function addSql(app: RouteApp, api: HttpApi): void {
@@ -73,13 +87,13 @@ export function addSql(app: RouteApp, api: HttpApi): void {
     const terms = { raw: true, timeoutMs: api.limits.timeoutMs };
     const answer = async (): Promise<JsonBuffer> => {
       if (!("queries" in body)) {
-        const { result, limit } = await runOne(run, statementOf(body), terms);
+        const { result, limit } = await runOne(run, toRun(body), terms);
         return limit.body(result);
       }
       const options = { ...terms, ...batchOptionsOf(headers) };
       return statements.length === 0
         ? new JsonBuffer().write('{"results":[]}')
-        : await runAll(run, statements.map(statementOf), options);
+        : await runAll(run, statements.map(toRun), options);
     };
     return jsonResponse(api, { c, slot }, await withBookmark(c, session, answer()));
   });

@@ -22,7 +22,7 @@ import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statemen
 import { clientOf, URL_PARTS } from "./clients.ts";
 import { queryOptions, watchedForDrizzle } from "./drizzle.ts";
 import { toNeonError } from "./errors.ts";
-import { withMigrationLockOfRequest } from "./kysely.ts";
+import { withMigrationLockOfRequest } from "../../../shared/query-builders/migration-lock.ts";
 import { setsCaching } from "./next-cache.ts";
 import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";

@@ -18,6 +18,9 @@ import {
   text,
   timestamp,
 } from "drizzle-orm/pg-core";
+import { Kysely, sql as kyselySql } from "kysely";
+import { NeonDialect } from "kysely-neon";
+import { Migrator } from "kysely/migration";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { tokenTableSql } from "../../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
@@ -125,6 +128,27 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
       };
       return neon(login("x"));
     }
+
+    test("Kysely's migrator runs under kysely-neon, and leaves no lock", async () => {
+      const db = new Kysely({ dialect: new NeonDialect({ neon: viaHoldfast() }) });
+      const first = {
+        up: async () => void await kyselySql`create table migrated (n int)`.execute(db),
+      };
+      const migrator = new Migrator({ db, provider: { getMigrations: async () => ({ first }) } });
+      expect(await migrator.migrateToLatest()).toEqual({
+        results: [{ migrationName: "first", direction: "Up", status: "Success" }],
+      });
+      expect(await migrator.migrateToLatest(), "the second run").toEqual({ results: [] });
+      const locks = "select 1 from pg_locks where locktype = 'advisory'";
+      expect(await viaHoldfast().query(locks)).toEqual([]);
+    });
+
+    test("another lock of the session is refused, and a string that quotes Kysely's is kept", async () => {
+      const sql = viaHoldfast();
+      await expect(sql`select pg_advisory_lock(1)`).rejects.toThrow("would end with this call");
+      const quoted = "select pg_advisory_lock(3853314791062309107)";
+      expect(await sql.query(`select '${quoted}' as quoted`)).toEqual([{ quoted }]);
+    });
 
     test.each(Object.keys(READS))(
       "%s gets the same response as from the stand-in for Neon's proxy",

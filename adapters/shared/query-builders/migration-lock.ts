@@ -1,8 +1,10 @@
 /**
- * Kysely's migrator under kysely-neon.
+ * Kysely's migrator under kysely-neon, for `holdfast/compat/neon` and the HTTP API's `POST /sql`.
  *
  * @module
  */
+
+import { bareText } from "../../../src/statement/lexer.ts";
 
 /** The key is Kysely's own (its `postgres-adapter.ts`). */
 const MIGRATION_LOCK = "select pg_advisory_lock(3853314791062309107)";
@@ -12,5 +14,8 @@ const MIGRATION_LOCK = "select pg_advisory_lock(3853314791062309107)";
  * Other locks of the session are refused for that, but an application cannot rewrite this one.
  */
 export function withMigrationLockOfRequest(text: string): string {
+  if (!text.includes(MIGRATION_LOCK)) return text;
+  // In a string or a comment it is no call.
+  if (!bareText(text, "postgres").includes(bareText(MIGRATION_LOCK, "postgres"))) return text;
   return text.replace(MIGRATION_LOCK, "select pg_advisory_xact_lock(3853314791062309107)");
 }
