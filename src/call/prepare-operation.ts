@@ -82,7 +82,7 @@ export interface Call {
   readonly isSecondCopy?: boolean | undefined;
   /** Our own BEGIN, COMMIT or ROLLBACK. */
   readonly isControl?: boolean | undefined;
-  /** The COMMIT of a transaction: even if it is safe to repeat, its error has to say whether it may have run. */
+  /** A transaction's statement that may commit: even if it is safe to repeat, its error has to say whether it may have run. */
   readonly mayCommit?: boolean;
   /** The call carries an idempotency key: its outcome can be found out later, so it need not wait for a silent endpoint. */
   readonly hasIdempotencyKey?: boolean;

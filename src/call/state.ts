@@ -162,6 +162,8 @@ export interface PinnedConnection {
   onLogin?: ((endpoint: HealthEndpoint, connection: Connection) => void) | undefined;
   /** The statement may commit by itself: no transaction is open, or the text ends it. */
   commits?: boolean;
+  /** A part of its transaction may be committed already, so an error must not speak of all or nothing. */
+  readonly isPartlyCommitted?: boolean;
   /** For the `breaks` of its statements. */
   breaks?: Break[] | undefined;
   /** The call that took the connection: it says which endpoints are suitable. */

@@ -163,7 +163,9 @@ function errorOfKind(
       return last.queryError(facts);
     case "conflict":
       return new ConflictError(
-        worded(`${message}; nothing was committed: run the whole transaction again`),
+        operation.pinnedConnection?.isPartlyCommitted
+          ? message
+          : worded(`${message}; nothing was committed: run the whole transaction again`),
         last.failure?.code,
         facts,
       );
@@ -382,6 +384,7 @@ function reportOf(failure: Failure | undefined, operation: Operation): ServerRep
 
 /** The second half of the message of an `AmbiguousWriteError`: what is known, and how to find out more. */
 export function afterSent(operation: Operation, kind: OutcomeKind): string {
+  if (operation.pinnedConnection?.isPartlyCommitted) return "after the statement was sent";
   const isCommit = operation.pinnedConnection !== undefined &&
     operation.statement.classification.intent === "transaction";
   const isWhole = isCommit || operation.batch !== undefined;

@@ -6,7 +6,13 @@
  * @module
  */
 
-import { AmbiguousWriteError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
+import {
+  AmbiguousWriteError,
+  findHoldfastError,
+  type HoldfastError,
+  isHoldfastError,
+  UsageError,
+} from "../errors.ts";
 import type { Token, TokenFound } from "../model/token.ts";
 import { deposit, withdraw } from "../call/rules/retry-budget.ts";
 import { Unkeepable } from "./rules/codec.ts";
@@ -16,6 +22,7 @@ import { reportGivenUp } from "../health/record-attempt.ts";
 import { nothingKept, runOnce, tellRerun } from "../transactions/retry-transaction.ts";
 import { beginCall, endCall } from "../call/in-flight.ts";
 import {
+  type Bounds,
   parseOutcome,
   pauseAfter,
   refuseReusedKey,
@@ -25,6 +32,7 @@ import {
 } from "./resolve-outcome.ts";
 import { explained, isInDoubt, isTaken } from "./token-error.ts";
 import type { OpenTransaction, TransactionCall } from "../transactions/transaction.ts";
+import type { TransactionConnection } from "../transactions/transaction-connection.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 import { RAW } from "../pool/send.ts";
@@ -83,8 +91,10 @@ export async function runTransactionOnce<T>(
   try {
     for (let run = 1;; run++) {
       let failed: unknown;
+      let begun: TransactionConnection | undefined;
       try {
         const value = await runOnce(scope, call, deadlineAt, async (open) => {
+          begun = open.connection;
           const params = identity
             ? [token.id, identity.print, null]
             : [token.id, null, String(run)];
@@ -123,6 +133,7 @@ export async function runTransactionOnce<T>(
       const inDoubt = failed !== thrownByWork && isInDoubt(failed) ? failed : undefined;
       doubted = inDoubt ?? doubted;
       const doubt = failed instanceof Taken ? failed.refusal : inDoubt;
+      if (begun?.mayHaveCommitted) await refuseIfCommittedInside(scope, token, call, failed);
       if (doubt) {
         const found = await resolveOutcome(scope, token, call, doubt);
         if (found !== "absent") {
@@ -180,6 +191,29 @@ function outcomeOf<T>(value: T, keep: (value: T) => string): string {
 const COMMITTED_INSIDE =
   "The token is there, but the transaction did not finish: something in it committed what was done until " +
   "then, such as a procedure that commits. What came after it may be missing";
+
+/** After a statement that may have committed, only the key shows whether a failed run has kept nothing. */
+async function refuseIfCommittedInside(
+  scope: ExactlyOnceScope,
+  token: Token,
+  bounds: Bounds,
+  failed: unknown,
+): Promise<void> {
+  const error = findHoldfastError(failed);
+  if (error?.executed !== "no") return;
+  const facts = {
+    endpoint: error.endpoint,
+    attempts: error.attempts,
+    kind: error.kind,
+    cause: failed,
+  };
+  const doubt = new AmbiguousWriteError(
+    "The transaction failed after a statement that may have committed a part of it, such as a procedure",
+    facts,
+  );
+  if (await resolveOutcome(scope, token, bounds, doubt) === "absent") return;
+  throw withToken(new AmbiguousWriteError(COMMITTED_INSIDE, facts), token);
+}
 
 /**
  * The result of the run that was committed: from the memory of this call, or as it was stored with

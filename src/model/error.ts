@@ -149,7 +149,7 @@ export class HoldfastError extends Error {
 }
 
 /** The codes of the failures that may pass without a change to the program. */
-const TEMPORARY: readonly ErrorCode[] = [
+export const TEMPORARY: readonly ErrorCode[] = [
   "UNAVAILABLE",
   "CIRCUIT_OPEN",
   "NO_PRIMARY",

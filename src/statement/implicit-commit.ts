@@ -29,14 +29,15 @@ function endsOpen(text: string): boolean {
     transactionCommand(text, "mysql") === "begin";
 }
 
-/** Whether a statement may commit the open transaction before its own work. */
+/** Whether a text may commit MySQL's open transaction without a COMMIT. A script may, and a text that is not understood. */
 export function commitsOpen(
   dialect: Dialect,
   text: string,
-  classification: Pick<Classification, "intent" | "queryType">,
+  classification: Pick<Classification, "intent" | "queryType" | "statements">,
 ): boolean {
-  return commitsItself(dialect, text, classification) ||
-    (dialect === "mysql" && endsOpen(text));
+  if (dialect !== "mysql") return false;
+  return classification.intent === "unknown" || classification.statements > 1 ||
+    commitsItself(dialect, text, classification) || endsOpen(text);
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Classification, Dialect } from "../model/statement.ts";
 import { MAX_CACHED_WEIGHT, TextCache } from "../model/text-cache.ts";
 import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
+import { commitsOpen } from "./implicit-commit.ts";
 import { beginsQuery, isWriteVerb } from "./keywords.ts";
 import { shapeOf } from "./shape.ts";
 import { type Token, wordAt } from "./span.ts";
@@ -39,6 +40,8 @@ export interface Plan extends SessionAnalysis {
   readonly refusal?: string | undefined;
   /** How the text begins, ends or needs transactions, if it may. */
   readonly control?: TransactionControl | undefined;
+  /** MySQL may commit the open transaction at this text. */
+  readonly commitsOpen: boolean;
   /** The text is one of very many and has not come before, so nothing of it is cached. */
   readonly isOneOff?: boolean;
   /** The plan of the text's shape (`shape.ts`), if this one was copied from it. */
@@ -174,6 +177,7 @@ function newPlan(
     loss,
     refusal,
     control: mayControl ? readTransactionControl(scanned, dialect) : undefined,
+    commitsOpen: commitsOpen(dialect, text, classification),
     placeholders: analyse(text, dialect, scanned),
     isOneOff,
     ofShape: undefined,

@@ -13,7 +13,6 @@ import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
 import { freshPace } from "../time/pace.ts";
 import { unknownCost } from "../time/statement-cost.ts";
-import { commitsItself } from "../statement/implicit-commit.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
 import { type Plan, planFor, refusalTogether } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
@@ -74,10 +73,7 @@ export async function runBatch(
     return resultsOf(whole, options, statements);
   }
   // A batch does nothing outside the database, so it is retried as often as a single statement.
-  const isWhole = statements.every(({ text, classification }) =>
-    !commitsItself(client.dialect, text, classification)
-  );
-  const attempts = isWhole ? client.settings.execution.retry.maxAttempts : 1;
+  const attempts = client.settings.execution.retry.maxAttempts;
   const hasSteps = runsSteps(scope);
   // How safe it is to commit it twice. Its texts are only asked where that saves a round trip.
   const isRead = hasSteps &&
@@ -174,6 +170,7 @@ export function planOfBatch(statements: readonly Statement[]): Plan {
   return {
     text,
     classification,
+    commitsOpen: false,
     placeholders: { text, expected: undefined, style: "none" },
     pace: freshPace(),
     cost: unknownCost(),

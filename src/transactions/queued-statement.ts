@@ -45,7 +45,7 @@ export interface TransactionCall extends TransactionTerms {
 
 /** A statement that waits to be sent. */
 export interface QueuedStatement
-  extends Pick<Call, "isControl" | "intent" | "preference" | "bookmark" | "mayCommit"> {
+  extends Pick<Call, "isControl" | "intent" | "preference" | "bookmark"> {
   readonly call: InsideCall;
   /** If it throws, the statements that were not sent yet stay in their queue. */
   readonly onResult?: (result: Result) => void;
@@ -56,6 +56,8 @@ export interface QueuedStatement
   /** @default {true} */
   readonly idempotent?: boolean;
   readonly isCommit?: boolean;
+  /** As a call's. In MySQL it is set when the statement is sent, if that is at or after an implicit commit. */
+  mayCommit?: boolean;
   /** Set from when it is first sent until it has a result or an error. */
   trace?: Trace | undefined;
 }

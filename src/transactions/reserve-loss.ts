@@ -79,8 +79,6 @@ export function lostEarlier(cause: Error | undefined, what: string = LOST): Hold
 }
 
 const LOST = "The reserved connection is gone with its session: reserve another one";
-export const TRANSACTION_LOST: string =
-  "The transaction's connection was lost; nothing was committed and nothing more can run in it";
 
 /** In place of `diedIdle`, for a caller that has reserved nothing itself. */
 export function transferLost(error: HoldfastError, endedBy: Failure): HoldfastError {

@@ -16,7 +16,7 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import { isDuplicate } from "../outcomes/duplicate.ts";
 import type { TransactionState } from "../ports/connector.ts";
 import type { SessionClient } from "../sessions/state.ts";
-import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
+import { commitsItself } from "../statement/implicit-commit.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { TransactionCommand } from "../statement/transaction-control.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
@@ -156,11 +156,11 @@ export function leavesForGood({ text, classification: { intent, leavesState } }:
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */
 function commits(
   client: SessionClient,
-  { text, classification, control }: Plan,
+  { text, classification, control, commitsOpen }: Plan,
   isInside: boolean,
 ): boolean {
   const { intent, statements } = classification;
-  if (isInside && commitsOpen(client.dialect, text, classification)) return true;
+  if (isInside && commitsOpen) return true;
   if (intent === "transaction") return statements > 1 || COMMITS.includes(control?.commands[0]);
   return intent === "unknown" || commitsItself(client.dialect, text, classification);
 }

@@ -122,14 +122,18 @@ export async function runOnce<T>(
   const working = open.complete(work);
   const how = await waitUntilDeadline(scope, call.signal, deadlineAt, working);
   // The caller's function cannot be stopped, but its connection can be closed.
-  if (how !== "done") throw open.giveUp(how);
+  if (how !== "done") throw connection.withOutcome(open.giveUp(how));
   let value: T;
   try {
     value = await working;
   } catch (error) {
     await open.rollback();
-    throw connection.beginFailure?.error ?? error;
+    throw connection.withOutcome(connection.beginFailure?.error ?? error);
   }
-  await open.commit();
+  try {
+    await open.commit();
+  } catch (error) {
+    throw connection.withOutcome(error);
+  }
   return value;
 }

@@ -281,7 +281,9 @@ function failedStep(
   const outcome = isLocal || error instanceof Failure
     ? classifyAttempt(error, endpoint, last).outcome
     : undefined;
-  if (last.mayCommit && outcome?.executed !== "no") return { error, at: lastAt, isKnown: false };
+  if (last.mayCommit && outcome?.executed !== "no") {
+    return { error, at: lastAt, isKnown: lastAt === 0 };
+  }
   const isCallers = isLocal && outcome?.kind !== "disconnected";
   // A timeout or a signal ends the caller's statement, not the BEGIN before it.
   const from = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen ? 1 : at;

@@ -19,6 +19,7 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { isLocalError } from "../model/error.ts";
 import type { Result } from "../model/result.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import { inTrace } from "../observability/trace.ts";
@@ -28,7 +29,14 @@ import type { Plan } from "../statement/statement-cache.ts";
 import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
-import { lostEarlier, TRANSACTION_LOST } from "./reserve-loss.ts";
+import { lostEarlier } from "./reserve-loss.ts";
+import {
+  afterFailure,
+  afterSending,
+  JUST_BEGUN,
+  partlyCommitted,
+  type Progress,
+} from "./rules/partial-commit.ts";
 import {
   controlStatement,
   endStatement,
@@ -62,6 +70,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   readonly #deadlineAt: number;
   #movable: MovableTransaction | undefined;
   #isBeginSent = false;
+  #progress = JUST_BEGUN;
 
   constructor(scope: SessionScope, call: TransactionCall, deadlineAt: number) {
     super(scope, call, !call.readOnly);
@@ -72,6 +81,27 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   protected get isCommittable(): boolean {
     return !this.refused && this.connection?.transactionState !== "failed";
+  }
+
+  /** Whether MySQL may have committed a write before the transaction's COMMIT. */
+  get mayHaveCommitted(): boolean {
+    return this.#progress.mayHaveEnded && this.#progress.mayHaveWritten;
+  }
+
+  /** The same, unless an idempotency key can tell: it is committed with the first part. */
+  get isPartlyCommitted(): boolean {
+    return this.mayHaveCommitted && this.terms.hasIdempotencyKey !== true;
+  }
+
+  /** The end of a message about the transaction's failure. Empty where `withOutcome` adds another. */
+  get undone(): string {
+    return this.isPartlyCommitted ? "" : NOTHING_COMMITTED;
+  }
+
+  /** Corrects an error that says that the transaction can safely run again, if it cannot. */
+  withOutcome(error: unknown): unknown {
+    const isWrong = this.isPartlyCommitted && isLocalError(error) && error.executed === "no";
+    return isWrong ? partlyCommitted(error) : error;
   }
 
   mayStartAgain(): boolean {
@@ -147,18 +177,43 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     for (let next = queue[0]; next !== undefined; next = queue[0]) {
       const group = this.#nextGroup(queue);
       for (const statement of group) this.trace(statement);
+      const before = this.#progress;
+      if (this.client.dialect === "mysql") this.#noteSending(group);
       let judged: JudgedSteps | undefined;
       try {
         if (this.#movable?.canMove) judged = await this.#runMovable(this.#movable, next);
         else if (this.begin) judged = await this.#sendWithBegin(this.begin, this.#stepsOf(group));
         else judged = judgeSteps(await sendSteps(this, group, this.#timeoutOrThrow()));
       } catch (thrown) {
-        const error = !this.beginFailure && next.toError ? next.toError(thrown) : thrown;
+        // The statements were not sent, or were refused.
+        this.#setProgress(before);
+        const reported = this.withOutcome(thrown);
+        const error = !this.beginFailure && next.toError ? next.toError(reported) : reported;
         endStatement(next, { error });
         throw error;
       }
+      if (judged?.failed && group.length === 1) this.#noteFailure(before, judged.failed.error);
       if (judged) this.#deliver(queue, judged);
     }
+  }
+
+  #noteSending(group: readonly QueuedStatement[]): void {
+    for (const statement of group) {
+      if (statement.isControl) continue;
+      this.#setProgress(afterSending(this.#progress, this.planOf(statement.call)));
+      statement.mayCommit = this.commits;
+    }
+  }
+
+  #noteFailure(before: Progress, error: unknown): void {
+    if (!isHoldfastError(error)) return;
+    const state = this.connection?.transactionState;
+    this.#setProgress(afterFailure(before, this.#progress, error, state));
+  }
+
+  #setProgress(progress: Progress): void {
+    this.#progress = progress;
+    this.commits = progress.mayHaveEnded && this.terms.hasIdempotencyKey !== true;
   }
 
   /** Sends a statement by itself. */
@@ -196,7 +251,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   /** Throws a `ClosedError` if the connection is lost. */
   refuseIfLost(): void {
-    if (this.state === "lost") throw lostEarlier(this.#lostBy, TRANSACTION_LOST);
+    if (this.state !== "lost") return;
+    const message =
+      `The transaction's connection was lost, and nothing more can run in it${this.undone}`;
+    throw lostEarlier(this.#lostBy, message);
   }
 
   /** The time for the next statements. Throws if none may be sent any more; the connection is closed then. */
@@ -209,8 +267,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     if (!this.begin && this.isReplaced(endpoint)) {
       this.lose();
       this.#lostBy = new UnavailableError(
-        `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: ` +
-          "nothing was committed",
+        `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up${this.undone}`,
         { attempts: 1, endpoint: endpoint.id, kind: "unavailable" },
       );
       throw this.#lostBy;
@@ -218,7 +275,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     const remainingMs = this.#remainingMs();
     if (remainingMs > 0) return remainingMs;
     this.lose();
-    throw tooLate(this.terms.timeoutMs, { attempts: 1, endpoint: endpoint.id });
+    throw tooLate(this.terms.timeoutMs, { attempts: 1, endpoint: endpoint.id }, this.undone);
   }
 
   /** Closes the connection: nothing of the transaction is kept. */
@@ -280,7 +337,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     if (!lease && isHoldfastError(error)) {
       this.state = "lost";
       this.#lostBy ??= error;
-      if (statement.mayCommit) return error;
+    }
+    if (this.isPartlyCommitted && isHoldfastError(error)) reported = partlyCommitted(error);
+    else if (!lease && isHoldfastError(error)) {
+      if (statement.isCommit && statement.mayCommit) return error;
       reported = error instanceof DeadlineError
         ? tooLate(this.terms.timeoutMs, { attempts: 1, endpoint: endpoint.id })
         : transactionLost(endpoint, error);
@@ -385,8 +445,14 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   }
 }
 
-/** The error of a transaction whose deadline has passed. */
-export function tooLate(timeoutMs: number, facts: ErrorFacts, why?: string): DeadlineError {
-  const message = `The transaction did not end within ${timeoutMs} ms; nothing was committed`;
-  return new DeadlineError(why === undefined ? message : `${message}. ${why}`, timeoutMs, facts);
+const NOTHING_COMMITTED = "; nothing was committed";
+
+/** The error of a transaction whose deadline has passed. `rest` ends the message. */
+export function tooLate(
+  timeoutMs: number,
+  facts: ErrorFacts,
+  rest: string = NOTHING_COMMITTED,
+): DeadlineError {
+  const message = `The transaction did not end within ${timeoutMs} ms${rest}`;
+  return new DeadlineError(message, timeoutMs, facts);
 }

@@ -184,21 +184,22 @@ export class OpenTransaction {
     return this.#inTurn(() => this.#rollBackNow().then(() => this.#end()));
   }
 
-  /** Ends the transaction while the caller's function still runs: the connection is closed, so nothing is kept. */
+  /** Ends the transaction while the caller's function still runs: the connection is closed, which rolls it back. */
   giveUp(how: "late" | "aborted" | "closed"): HoldfastError {
-    const { endpoint, terms } = this.connection;
+    const { endpoint, terms, undone } = this.connection;
     this.connection.lose();
     const facts: ErrorFacts = { attempts: 1, endpoint: endpoint?.id };
     if (how === "late") {
-      return tooLate(terms.timeoutMs, facts, this.awaitedLists > 0 ? PENDING_LIST : undefined);
+      const why = this.awaitedLists > 0 ? `. ${PENDING_LIST}` : "";
+      return tooLate(terms.timeoutMs, facts, undone + why);
     }
     return how === "aborted"
       ? new AbortedError(
-        "The caller's signal fired during the transaction; nothing was committed",
+        `The caller's signal fired during the transaction${undone}`,
         { ...facts, cause: terms.signal?.reason },
       )
       : new ClosedError(
-        "The client was closed during the transaction; nothing was committed",
+        `The client was closed during the transaction${undone}`,
         facts,
       );
   }
