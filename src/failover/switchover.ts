@@ -25,7 +25,13 @@ import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { emitFailed, emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
+import {
+  emitFailed,
+  emitFailover,
+  FAILOVER_TIMEOUT_MS,
+  type FailoverTerms,
+  runFailover,
+} from "./run-failover.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
@@ -37,33 +43,42 @@ export interface ChangeOptions {
   readonly isFailback?: boolean;
 }
 
-/** Makes `to` the primary. `isChoice`: it already ran as one. Rejects with a `FailoverError`. */
+/** `isChoice`: the new primary already ran as one, so only the store can tell other clients. */
+type ChangeReport = FailoverReport & { readonly isChoice?: boolean };
+
+/** One command. */
+interface Change {
+  readonly scope: FailoverScope;
+  readonly from: FailoverEndpoint;
+  readonly to: FailoverEndpoint;
+  readonly terms: FailoverTerms;
+  readonly isFailback: boolean;
+}
+
+/** Makes `to` the primary. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
-  { timeoutMs = FAILOVER_TIMEOUT_MS, isFailback }: ChangeOptions,
-): Promise<FailoverReport & { readonly isChoice?: boolean }> {
+  { timeoutMs = FAILOVER_TIMEOUT_MS, isFailback = false }: ChangeOptions,
+): Promise<ChangeReport> {
   const { client } = scope;
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
-  const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
-    runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
-  const mayChoose = (): boolean => isNewer(to, from) || mayTakeRoleBack(client, to, isFailback);
-  const choose = async (): Promise<FailoverReport> => {
-    const report = await switchRoles(true);
-    // Its next report makes the choice a decision, which the store records.
-    await requestCheck(scope, to);
-    return report;
-  };
-  const isSole = !isFailback && isBarred(to.member.role) &&
-    await isSolePrimaryOfCluster(scope, from, to);
-  // Replicas can only be pointed at a newer timeline of their own cluster.
-  const mayRepoint = isNewer(to, from) && to.member.role !== "foreign";
-  if (isSole && !(mayRepoint && canRunClusterPlan(client, from, to))) return await choose();
-  if (!canRunClusterPlan(client, from, to)) {
-    const isChoice = arePrimaries(client, from, to) && mayChoose();
-    return { ...await switchRoles(isChoice && !isNewer(to, from)), isChoice };
+  const change = { scope, from, to, terms, isFailback };
+  const hasClusterPlan = canRunClusterPlan(client, from, to);
+  if (isBarred(to.member.role) && await isSolePrimaryOfCluster(change)) {
+    // Replicas can only be pointed at a newer timeline of their own cluster.
+    const mayRepoint = hasClusterPlan && isNewer(to, from) && to.member.role !== "foreign";
+    return mayRepoint ? { ...await changeCluster(change), isChoice: true } : await choose(change);
   }
+  if (hasClusterPlan) return await changeCluster(change);
+  const isChoice = arePrimaries(client, from, to) && mayChoose(change);
+  return { ...await switchRoles(change, isChoice && !isNewer(to, from)), isChoice };
+}
+
+/** Changes the servers too, as far as the rights allow. */
+async function changeCluster(change: Change): Promise<ChangeReport> {
+  const { scope, scope: { client }, from, to, terms } = change;
   const sessions = new ServerSessions(client, from, to);
   try {
     await sessions.queryAll();
@@ -71,11 +86,11 @@ export async function changePrimary(
     const lives = answersAsPrimary(sessions, from);
     const failure = sessions.of(to.id)?.failure;
     const isUnable = failure !== undefined && failure.origin !== "network";
-    if (isSole && isUnable) return await choose();
+    if (isUnable && await isSolePrimaryOfCluster(change)) return await choose(change);
     const isChoice = (isUnable || (lives && isPromoted)) && await probeBoth(scope, from, to) &&
-      mayChoose();
+      mayChoose(change);
     // The choice needs no rights, only pointing the replicas at a newer timeline does.
-    if (isChoice && (isUnable || !isNewer(to, from))) return await switchRoles(true);
+    if (isChoice && (isUnable || !isNewer(to, from))) return await switchRoles(change, true);
     if (isUnable) {
       throw new FailoverError(
         `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
@@ -89,7 +104,7 @@ export async function changePrimary(
     const report = await runFailover(client, plan);
     await wakeReplicas(sessions);
     if (lives) await demote(sessions, to.id, report.generation ?? 0);
-    return { ...report, isChoice: isChoice || isSole };
+    return { ...report, isChoice };
   } catch (error) {
     emitFailed(client, from.id, to.id, messageOf(error));
     throw error;
@@ -100,12 +115,29 @@ export async function changePrimary(
   }
 }
 
+function switchRoles(
+  { scope, from, to, terms }: Change,
+  isRolesOnly: boolean,
+): Promise<FailoverReport> {
+  return runFailover(scope.client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
+}
+
+/** Gives the role to a server that runs as a primary. */
+async function choose(change: Change): Promise<FailoverReport> {
+  const report = await switchRoles(change, true);
+  // Its next report makes the choice a decision, which the store records.
+  await requestCheck(change.scope, change.to);
+  return report;
+}
+
+function mayChoose({ scope, from, to, isFailback }: Change): boolean {
+  return isNewer(to, from) || mayTakeRoleBack(scope.client, to, isFailback);
+}
+
 /** Whether `to` runs as a primary, while `from` is away or of another cluster. To choose it needs no rights. */
-async function isSolePrimaryOfCluster(
-  scope: FailoverScope,
-  from: FailoverEndpoint,
-  to: FailoverEndpoint,
-): Promise<boolean> {
+async function isSolePrimaryOfCluster({ scope, from, to, isFailback }: Change): Promise<boolean> {
+  // It may lack writes, so it gets the role only by name.
+  if (isFailback) return false;
   const asked = from.member.absence ? [to] : [from, to];
   await Promise.all(asked.map((one) => requestCheck(scope, one)));
   const isAway = from.member.absence !== undefined || from.member.said?.report.role === "replica";
@@ -132,7 +164,7 @@ function isNewer(one: HealthEndpoint, other: HealthEndpoint): boolean {
 function mayTakeRoleBack(
   { topology }: FailoverClient,
   { member }: HealthEndpoint,
-  isFailback: boolean | undefined,
+  isFailback: boolean,
 ): boolean {
   if (member.role === "primary" || topology.disputed) return true;
   // An old primary lacks the writes since the failover: it gets the role back only by name, and if it takes writes.

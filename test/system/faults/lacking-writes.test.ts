@@ -48,6 +48,16 @@ describe.skipIf(missing)("a promoted copy", () => {
     expect((await db.query(INSERT)).servedBy).toBe("db2");
   });
 
+  test("can be chosen without grants by a client that has asked no server", SLOW, async () => {
+    await using cluster = await withTable(1);
+    const [a, b] = nodesOf(cluster);
+    await b.promote();
+    await a.stop();
+    await using db = connect([a.url(), b.url()], { warnings: false });
+    await db.failover("db1", "db2");
+    expect((await db.query(INSERT)).servedBy).toBe("db2");
+  });
+
   test("takes over if the primary is stopped without another write", SLOW, async () => {
     await using cluster = await withTable(1);
     const [a, b] = nodesOf(cluster);
