@@ -27,7 +27,7 @@ export function watchOpening(open: OpenTransaction, answer?: () => Promise<never
   open.intercept = (call) => {
     if (!run.opening.isComplete && call.isLookup !== true) {
       const { text } = open.connection.planOf(call).placeholders;
-      run.opening = withStatement(run.opening, text, open.client.dialect);
+      run.opening = withStatement(run.opening, { text, params: call.params }, open.client.dialect);
     }
     return run.opening.isComplete ? answer?.() : undefined;
   };

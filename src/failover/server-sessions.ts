@@ -10,6 +10,8 @@ import { ServerSession } from "./server-session.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { hadStoppedReceiving } from "../health/stopped-receiving.ts";
+import type { ServerView } from "../model/server-view.ts";
+import { lacksWrites } from "../topology/rules/passed-over.ts";
 import { callPromoteHook } from "./hooks.ts";
 import { emitFailover } from "./run-failover.ts";
 import { describeStep } from "./describe-step.ts";
@@ -27,6 +29,9 @@ export class ServerSessions {
   /** The steps that were reported, in words. */
   readonly steps: string[] = [];
 
+  /** The ids of the servers that have answered these sessions as replicas. */
+  readonly #replicas = new Set<string>();
+
   constructor(client: FailoverClient, from: HealthEndpoint, to?: HealthEndpoint) {
     this.client = client;
     this.from = from;
@@ -43,6 +48,9 @@ export class ServerSessions {
     const waitedFor = this.all.filter(({ silent }) => !silent);
     for (const session of this.all) if (session.silent) void session.query();
     await Promise.all(waitedFor.map((session) => session.query()));
+    for (const { endpoint, view } of this.all) {
+      if (view?.role === "replica") this.#replicas.add(endpoint.id);
+    }
   }
 
   /** Stores what a primary could no longer report when it is dead. */
@@ -131,11 +139,18 @@ export class ServerSessions {
             circuit.phase !== "isolated",
           hadStopped: isAutomatic && view?.role === "replica" &&
             hadStoppedReceiving(endpoint, this.from, Number(view.position)),
+          isPassedOver: this.#isPassedOver(endpoint, view),
           followAt: connector.followAt ?? id,
         };
       }),
       isWaitOver,
     };
+  }
+
+  /** A bar may be out of date: the server may have been rebuilt, and then promoted by this failover. */
+  #isPassedOver({ id, member }: HealthEndpoint, view: ServerView | undefined): boolean {
+    return member.bar !== undefined && member.bar.generation === view?.timeline &&
+      !this.#replicas.has(id) && lacksWrites(this.client.topology, member);
   }
 }
 

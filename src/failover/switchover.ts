@@ -80,18 +80,19 @@ export async function changePrimary(
 async function changeCluster(change: Change): Promise<ChangeReport> {
   const { scope, scope: { client }, from, to, terms } = change;
   const sessions = new ServerSessions(client, from, to);
+  let isUnable = false;
   try {
     await sessions.queryAll();
     const isPromoted = answersAsPrimary(sessions, to);
     const lives = answersAsPrimary(sessions, from);
     const failure = sessions.of(to.id)?.failure;
-    const isUnable = failure !== undefined && failure.origin !== "network";
+    isUnable = failure !== undefined && failure.origin !== "network";
     if (isUnable && await isSolePrimaryOfCluster(change)) return await choose(change);
     const isChoice = (isUnable || (lives && isPromoted)) && await probeBoth(scope, from, to) &&
       mayChoose(change);
     // The choice needs no rights, only pointing the replicas at a newer timeline does.
     if (isChoice && (isUnable || !isNewer(to, from))) return await switchRoles(change, true);
-    if (isUnable) {
+    if (isUnable && failure) {
       throw new FailoverError(
         `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
         { endpoint: to.id },
@@ -110,7 +111,7 @@ async function changeCluster(change: Change): Promise<ChangeReport> {
     throw error;
   } finally {
     // The change may have ended halfway: reconciliation ends read-only mode and fencing.
-    scope.keep(reconcile(client));
+    if (!isUnable) scope.keep(reconcile(client));
     sessions.close();
   }
 }
@@ -124,9 +125,19 @@ function switchRoles(
 
 /** Gives the role to a server that runs as a primary. */
 async function choose(change: Change): Promise<FailoverReport> {
+  const { from, to } = change;
+  // The next reports would look like a cutover to the present primary, and undo the choice.
+  if (
+    to.member.role === "foreign" && !from.member.absence && isInReadOnlyMode(to.member.said?.report)
+  ) {
+    throw new FailoverError(
+      `Endpoint "${to.id}" is read-only: turn off its default_transaction_read_only first. Roles are unchanged`,
+      { endpoint: to.id },
+    );
+  }
   const report = await switchRoles(change, true);
   // Its next report makes the choice a decision, which the store records.
-  await requestCheck(change.scope, change.to);
+  await requestCheck(change.scope, to);
   return report;
 }
 

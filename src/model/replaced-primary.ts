@@ -39,7 +39,8 @@ export function replacedPrimaryAdvice({ id, by, replica }: ReplacedPrimary): rea
 function promotion(opening: string, primary: string, replica: string): AdviceStep {
   const text = `${opening} and promote the replica ${replica}, which has those writes`;
   const command = failoverCommand(primary, replica);
-  return command === undefined
-    ? { text: `${text}.` }
-    : { text: `${text}. Use pg_promote(), your platform, or:`, command };
+  return command === undefined ? { text: `${text}.` } : {
+    text: `${text}. Use pg_promote() or your platform, or with the grants for a failover:`,
+    command,
+  };
 }

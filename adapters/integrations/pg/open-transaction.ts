@@ -11,11 +11,12 @@ import { controlOf, transactionCommand } from "../../../src/statement/transactio
 import { nextTick } from "./platform.ts";
 
 /** Quick filters, so that few texts are read for this. */
-const MAY_BEGIN = /\b(?:begin|start|chain)\b/i;
+const MAY_CONTROL = /\b(?:begin|start|chain|commit|end)\b/i;
 const MAY_BE_SCRIPT = /;\s*\S/;
 
-const LEAVES_OPEN =
-  "pool.query() cannot leave a transaction open, because other callers' statements would run in it. Nothing was sent. " +
+const SPANS_CALLS =
+  "pool.query() cannot leave a transaction open or commit an earlier one, because its connection serves other callers " +
+  "in between. Nothing was sent. " +
   "Send the transaction on one client of pool.connect(), or give the pool max: 1 if it has only one caller. " +
   'With drizzle-orm/neon-serverless, use the Pool of "holdfast/compat/neon-serverless"';
 
@@ -28,21 +29,23 @@ export function hasOneClient({ options }: PoolLike): boolean {
 }
 
 /** Whether `pool.query()` has to refuse its first argument, which is a text or an object with one. `planOf` saves reading it again. */
-export function leavesOpen(
+export function spansCalls(
   pool: PoolLike,
   query: unknown,
   planOf?: (text: string) => Plan | undefined,
 ): boolean {
   const text = typeof query === "string" ? query : (query as { text?: unknown } | undefined)?.text;
-  if (typeof text !== "string" || !MAY_BEGIN.test(text) || hasOneClient(pool)) return false;
+  if (typeof text !== "string" || !MAY_CONTROL.test(text) || hasOneClient(pool)) return false;
   if (!MAY_BE_SCRIPT.test(text) && transactionCommand(text, "postgres") === undefined) return false;
   const plan = planOf?.(text);
-  return (plan ? plan.control : controlOf(text, "postgres"))?.leavesOpen === true;
+  const control = plan ? plan.control : controlOf(text, "postgres");
+  // The transaction of a released client is rolled back, so such a commit would only seem to succeed.
+  return control?.leavesOpen === true || control?.commands[0] === "commit";
 }
 
 /** Fails the `pool.query()` that has these arguments, by its callback or its promise. */
 export function refuseQuery([, second, third]: readonly unknown[]): Promise<never> | undefined {
-  const error = new UsageError(LEAVES_OPEN);
+  const error = new UsageError(SPANS_CALLS);
   const callback = typeof second === "function" ? second : third;
   if (typeof callback !== "function") return Promise.reject(error);
   nextTick(callback as (error: Error) => void, error);

@@ -18,7 +18,7 @@ import { PoolServer } from "./config/pool-server.ts";
 import type { Source } from "./config/source.ts";
 import type { PgDriver } from "./driver.ts";
 import { copyConfig, isHoldfast, type PoolConfig } from "./config/config.ts";
-import { hasOneClient, leavesOpen, refuseQuery } from "./open-transaction.ts";
+import { hasOneClient, refuseQuery, spansCalls } from "./open-transaction.ts";
 import { LOST } from "./to-pg-error.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
 import { isVercelEdge, nextTick, setImmediate } from "./platform.ts";
@@ -202,7 +202,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       this.ending ? undefined : quietly(() => this.#ensureStarted().group.session.planOf(text));
 
     override query(...args: unknown[]): never {
-      if (leavesOpen(this, args[0], this.#planOf)) return refuseQuery(args) as never;
+      if (spansCalls(this, args[0], this.#planOf)) return refuseQuery(args) as never;
       return super.query(...args as [never]) as never;
     }
 

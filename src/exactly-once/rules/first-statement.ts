@@ -1,7 +1,8 @@
 /**
  * The first statement of a transaction's function, by which two functions with one key are told apart. Its parameters
  * are left out, because a repeat may draw a new UUID or time. So are comments, white space and the length of a list of
- * parameters. Literals count: `set status = 'paid'` is other work than `set status = 'shipped'`.
+ * parameters. Literals count: `set status = 'paid'` is other work than `set status = 'shipped'`. So do the parameters of
+ * `set_config`, which may name a tenant, as a session's settings may.
  *
  * Stored digests depend on what this computes.
  *
@@ -9,10 +10,12 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
+import type { BoundText } from "../../model/transaction.ts";
 import { tokenize } from "../../statement/lexer.ts";
 import { isMark, isWord, type Token } from "../../statement/span.ts";
 import { digestV1 } from "./fingerprint-v1.ts";
-import { isLabelOrTimeout } from "./work-identity.ts";
+import { configCallsIn, nameOfSet, onlySetsLabel, valueOf } from "./labels.ts";
+import { digestOfRequest } from "./request-digest.ts";
 
 /** What a run of a function has asked for so far. */
 export interface Opening {
@@ -25,12 +28,16 @@ export interface Opening {
 export const NO_STATEMENT: Opening = { forms: [], isComplete: false };
 
 /** The opening after one more statement. Many functions begin with the same set-up, so that cannot tell them apart. */
-export function withStatement(opening: Opening, text: string, dialect: Dialect): Opening {
+export function withStatement(
+  opening: Opening,
+  { text, params }: BoundText,
+  dialect: Dialect,
+): Opening {
   const { tokens: all, complete } = tokenize(text, dialect);
   const tokens = all.slice(0, all.findLastIndex((token) => !isMark(token, ";")) + 1);
   const isOne = complete && !tokens.some((token) => isMark(token, ";"));
-  if (isOne && mayDifferInRepeat(tokens)) return opening;
-  const form = complete ? normalForm(text, tokens) : text;
+  if (isOne && (isOfRun(tokens) || onlySetsLabel(text, tokens, params))) return opening;
+  const form = complete ? formWithSettings(text, tokens, params) : text;
   return { forms: [...opening.forms, form], isComplete: !(isOne && setsUp(tokens)) };
 }
 
@@ -39,13 +46,27 @@ export function digestOfOpening({ forms }: Opening): string {
   return digestV1(JSON.stringify(forms)).slice(0, 16);
 }
 
-/** These take no parameters, so a label, the time that is left, a snapshot or a generated name stands in their text. */
-function mayDifferInRepeat(tokens: readonly Token[]): boolean {
-  if (isWord(tokens[0], "savepoint")) return true;
-  if (!isWord(tokens[0], "set")) return false;
-  const at = isWord(tokens[1], "local") || isWord(tokens[1], "session") ? 2 : 1;
-  const name = tokens[at]?.text ?? "";
-  return !isMark(tokens[at + 1], ".") && (name === "transaction" || isLabelOrTimeout(name));
+/** These take no parameters, so a snapshot or a generated name stands in their text. */
+function isOfRun(tokens: readonly Token[]): boolean {
+  return isWord(tokens[0], "savepoint") || nameOfSet(tokens) === "transaction";
+}
+
+/** The normal form without the arguments that set a label, and with the parameters of other settings. */
+function formWithSettings(
+  text: string,
+  tokens: readonly Token[],
+  params: readonly unknown[],
+): string {
+  const calls = configCallsIn(text, tokens, params);
+  const argumentsOf = (isLabel: boolean): Token[] =>
+    calls.filter((call) => call.isLabel === isLabel).flatMap(({ from, to }) =>
+      tokens.slice(from, to)
+    );
+  const ofLabels = new Set(argumentsOf(true));
+  const form = normalForm(text, tokens.filter((token) => !ofLabels.has(token)));
+  const values = argumentsOf(false).filter(({ kind }) => kind === "param")
+    .map((token) => valueOf(text, token, params));
+  return values.length === 0 ? form : `${form} ${digestOfRequest(values)}`;
 }
 
 const SET_UP_FUNCTIONS: readonly string[] = ["set_config", "pg_advisory_xact_lock"];

@@ -16,6 +16,7 @@ import {
   plainFormOf,
   TRANSACTION_V1,
 } from "./fingerprint-v1.ts";
+import { isLabelOrTimeout, onlySetsLabel } from "./labels.ts";
 import { type Terms, termsV1 } from "./terms-v1.ts";
 
 /** What identifies the work of a call. */
@@ -44,7 +45,7 @@ export function identityOf(
     });
   const whole = printsOf([...statements, ...termsV1({ settings, options })]);
   const [print = ""] = whole;
-  const bare = statements.map((one) => withoutComments(one, dialect));
+  const bare = statements.map((one) => essenceOf(one, dialect));
   const entries = settings?.entries.filter(([name]) => !isLabelOrTimeout(name)) ?? [];
   const isBare = entries.length === (settings?.entries.length ?? 0) &&
     bare.every((one, at) => one === statements[at]);
@@ -61,14 +62,17 @@ export function isSameWork({ prints }: WorkIdentity, { print = "", outcome }: To
   return prints.some((one) => digestV1(one) === work);
 }
 
-/**
- * Whether one of PostgreSQL's settings only names, logs or limits a statement. A name with a dot is the application's
- * own, and may stand for a tenant. Stored digests depend on this rule.
- */
-export function isLabelOrTimeout(name: string): boolean {
-  if (name.includes(".")) return false;
-  return name === "application_name" || name === "client_min_messages" ||
-    name.startsWith("log_") || name.endsWith("_timeout");
+/** A quick filter. */
+const MAY_SET_LABEL = /set_config|application_name|client_min_messages|\blog_|_timeout/i;
+const LABEL: GivenStatement = { text: "set", params: [] };
+
+/** The statement as it is compared: one that only sets a label is like any other such. */
+function essenceOf(given: GivenStatement, dialect: Dialect): GivenStatement {
+  if (dialect === "postgres" && MAY_SET_LABEL.test(given.text)) {
+    const { text, params } = given;
+    if (onlySetsLabel(text, tokenize(text, dialect).tokens, params)) return LABEL;
+  }
+  return withoutComments(given, dialect);
 }
 
 /** The same object if the text has no comment. A space stands for those between two tokens. */

@@ -17,20 +17,21 @@ import {
 } from "./quorum.ts";
 
 /**
- * A primary is stray if no replica follows it, and one of these is true: another primary takes writes, a replica follows
- * another server, or enough replicas have more changes than it had at its promotion. A failover points replicas at the new
+ * A primary is stray if no replica follows it, and one of these is true: it was passed over, another primary takes writes,
+ * a replica follows another server, or enough replicas have more changes than it had at its promotion. A failover points replicas at the new
  * primary before the promotion, and promotes only after a quorum had no more changes. A fenced replica is evidence for
  * neither side.
  */
 export function isStray(quorum: Quorum, one: AnsweringServer): boolean {
   const { state, all, voters, needed } = quorum;
   const { role, forkedAt } = one.view;
-  if (role !== "primary" || one.id === state.confirmedPrimary || forkedAt === undefined) {
+  if (role !== "primary" || one.id === state.confirmedPrimary) return false;
+  const rest = all.filter(({ id }) => id !== one.id);
+  if (silentStandbys(state, one).length > 0 || rest.some((other) => follows(other, one))) {
     return false;
   }
-  const rest = all.filter(({ id }) => id !== one.id);
-  if (silentStandbys(state, one).length > 0) return false;
-  if (rest.some((other) => follows(other, one) || isLater(other.view, one.view))) return false;
+  if (one.isPassedOver && (one.view.timeline ?? 0) > state.epoch) return true;
+  if (forkedAt === undefined || rest.some((other) => isLater(other.view, one.view))) return false;
   const ahead = rest.filter((other) => isReplica(other) && other.view.replayed > forkedAt);
   return countVoters(quorum, ahead) > voters - needed ||
     rest.some(({ view }) => view.role === "primary" && !view.refusesWrites) ||
@@ -51,6 +52,6 @@ export function refuseBesideStray(quorum: Quorum): FailoverStep | undefined {
   if (!stray) return undefined;
   return refuse(
     `${stray.id} reports itself as a primary, and no replica follows it: if it is a ` +
-      `restored backup, stop it. If it is to be the primary, point the replicas at it, or call failover(from, to)`,
+      `copy or a restored backup, stop it. If it is to be the primary, point the replicas at it, or call failover(from, to)`,
   );
 }

@@ -19,6 +19,8 @@ export interface ObservedServer {
   readonly isPromotable: boolean;
   /** Whether it had stopped receiving while the old primary answered. Not set if a person asked for this failover. */
   readonly hadStopped?: boolean;
+  /** Whether it runs as a primary that was passed over, and lacks writes of the old primary. */
+  readonly isPassedOver?: boolean;
   /** Where replicas reach it (`host:port`). */
   readonly followAt: string;
 }

@@ -179,14 +179,15 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const leader = primaryOf(topology);
   const other = leader ? `"${leader.endpoint.id}"` : "the primary";
   const lead = generations ? (generation ?? epoch) - epoch : 0;
+  // The call's error and the statistics name the ways out.
+  if (topology.vacantSince !== undefined && lacksWrites(topology, member)) {
+    return `It runs as a primary, and lacks writes of ${other}. Nothing is sent there, also while that server is away`;
+  }
   if (lead > 0) return explainUnproven(topology, member, other);
   const claim = lead < 0
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
   if (topology.vacantSince !== undefined) {
-    if (lacksWrites(topology, member)) {
-      return `${claim}. Nothing is sent there, also while ${other} is away, because it lacks that server's writes`;
-    }
     return `${claim}. No other primary answers: if that lasts, it gets the calls, unless ` +
       'recovery.onHistoryChange is "refuse"';
   }

@@ -95,6 +95,15 @@ describe.each(CASES)(
         }
       });
 
+      test("a command does not choose it while it is read-only", async () => {
+        const { p, create, running } = await afterCutover();
+        await expect(p.clock.runUntil(running.failover("green", "blue"))).rejects.toMatchObject({
+          code: "FAILOVER",
+          message: expect.stringContaining("is read-only"),
+        });
+        for (const db of [running, create()]) expect((await p.write(db)).by).toBe("green");
+      });
+
       test.each(["a cutover", "a command"])("it gets the role back by %s", async (way) => {
         const { p, green, create, fence, running } = await afterCutover();
         await p.clock.advance(5_100);

@@ -44,8 +44,11 @@ describe.skipIf(missing)("a promoted copy", () => {
     expect(await rowsOn(b)).toBe(0);
 
     await using operator = connect([a.url(), b.url()], options);
+    const phases: string[] = [];
+    operator.on("failover", ({ phase }) => phases.push(phase));
     await operator.failover("db1", "db2");
     expect((await db.query(INSERT)).servedBy).toBe("db2");
+    expect(phases).toEqual(["started", "done"]);
   });
 
   test("can be chosen without grants by a client that has asked no server", SLOW, async () => {
@@ -75,7 +78,10 @@ describe.skipIf(missing)("a promoted copy", () => {
   test("yields to the current replica, which the advice names", SLOW, async () => {
     await using cluster = await withTable(2, failoverGrants());
     const [a, b, c] = nodesOf(cluster);
-    await using db = connect([a.url(), b.url(), c.url()], { warnings: false });
+    const options = { recovery: { failover: "automatic" }, warnings: false } as const;
+    await using db = connect([a.url(), b.url(), c.url()], options);
+    const refusals: string[] = [];
+    db.on("failover", ({ because = "" }) => refusals.push(because));
     await db.discover();
     await b.promote();
     await probeUntil(db, "the bar", () => db.stats().endpoints[1]?.role === "outdated");
@@ -83,8 +89,13 @@ describe.skipIf(missing)("a promoted copy", () => {
     await a.stop();
     await probeUntil(db, "the advice", () => db.stats().replacedPrimary?.replica !== undefined);
     expect(db.stats().replacedPrimary).toEqual({ id: "db2", by: "db1", replica: "db3" });
+    const isExplained = () => refusals.some((one) => one.includes("db2 reports itself"));
+    await until(isExplained, { what: "why there is no failover", timeoutMs: 60_000 });
+    // A command for the replica must not end at the copy, whose timeline is as new as the next one.
+    await expect(db.failover("db1", "db3")).rejects.toMatchObject({ code: "FAILOVER" });
+    expect(db.stats().primary).toBe("db1");
     await b.stop();
-    await db.failover("db1", "db3");
+    await probeUntil(db, "the failover", () => db.stats().primary === "db3");
     await db.query(INSERT);
     expect(await rowsOn(c)).toBe(2);
   });

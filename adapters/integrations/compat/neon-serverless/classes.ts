@@ -11,7 +11,7 @@ import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { Session } from "../../../../src/session.ts";
 import { clientClass } from "../../pg/client-class.ts";
 import { copyConfig, isHoldfast } from "../../pg/config/config.ts";
-import { leavesOpen } from "../../pg/open-transaction.ts";
+import { spansCalls } from "../../pg/open-transaction.ts";
 import { poolClass } from "../../pg/pool.ts";
 import { neonConfig } from "../neon/config.ts";
 import { neon } from "../neon/neon.ts";
@@ -69,7 +69,7 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
     if (isBeginOfDrizzle(first)) return Promise.reject(new UsageError(UNKNOWN_TO_DRIZZLE)) as never;
     const isViaFetch = neonConfig["poolQueryViaFetch"] && !this.#needsOwnClient &&
       !Reflect.get(this, "hasFetchUnsupportedListeners") && typeof first !== "function";
-    if (!isViaFetch || leavesOpen(this, first)) return super.query(...args as [never]) as never;
+    if (!isViaFetch || spansCalls(this, first)) return super.query(...args as [never]) as never;
     const [values, callback] = typeof second === "function" ? [undefined, second] : [second, third];
     const statement = typeof first === "string" ? { text: first } : first as Statement;
     const result = this.#fetch(statement, values as unknown[] | undefined);

@@ -66,6 +66,15 @@ describe.skipIf(whyNoCluster())("an open transaction in a pool", () => {
     expect(await stored()).toEqual([1]);
   });
 
+  test("a commit by pool.query() after a release is refused, not answered with COMMIT", async () => {
+    const pool = poolOf(), client = await pool.connect();
+    await client.query(`begin; ${insert(1)}`);
+    client.release();
+    await expect(pool.query("/* a trace */ COMMIT")).rejects.toMatchObject({ code: "USAGE" });
+    await pool.query("rollback");
+    expect(await stored()).toEqual([]);
+  });
+
   test("with max: 1, a transaction spans calls and checkouts", async () => {
     const pool = poolOf({ max: 1 });
     for (const text of ["begin", insert(1), "rollback", "begin", insert(2)]) await pool.query(text);

@@ -12,7 +12,8 @@ import { commented, MYSQL_COMMENTS, POSTGRES_COMMENTS } from "../../../support/c
 
 function openingOf(texts: string | readonly string[], dialect: Dialect = "postgres"): Opening {
   return [texts].flat().reduce(
-    (opening, text) => opening.isComplete ? opening : withStatement(opening, text, dialect),
+    (opening, text) =>
+      opening.isComplete ? opening : withStatement(opening, { text, params: [] }, dialect),
     NO_STATEMENT,
   );
 }
@@ -64,6 +65,29 @@ test.each([
   "/* trace */ select pg_catalog.pg_advisory_xact_lock($1);",
 ])("the statement after %s is compared too", (setUp) => {
   expect(digestOf([setUp, INSERT])).not.toBe(digestOf([setUp, "delete from t"]));
+});
+
+test.each([
+  ["select set_config('app.tenant', $1, true)", ["a"], ["b"], false],
+  ["select set_config($1, $2, true)", ["role", "a"], ["role", "b"], false],
+  ["select set_config($1, $2, true)", ["application_name", "a"], ["lock_timeout", "1"], true],
+  [
+    "select set_config('application_name', $1, true), set_config('a.b', $2, true)",
+    [1, 1],
+    [2, 1],
+    true,
+  ],
+  [
+    "select set_config('application_name', $1, true), set_config('a.b', $2, true)",
+    [1, 1],
+    [1, 2],
+    false,
+  ],
+])("%s with %j is the same as with %j: %s", (text, one, other, isSame) => {
+  const [first, second] = [one, other].map((params) =>
+    digestOfOpening(withStatement(NO_STATEMENT, { text, params }, "postgres"))
+  );
+  expect(first === second).toBe(isSame);
 });
 
 test("comments do not count", () => {

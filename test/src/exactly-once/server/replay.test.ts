@@ -80,7 +80,8 @@ describe.skipIf(missing).each(["postgres", "postgres-js", "neon"])("over %s", (w
     "a caught error": (tx, table) => add(tx, table).catch(() => add(tx, table)).catch(() => {}),
     "the same set-up": async (tx, table, turn) => {
       await tx.query(`set local statement_timeout = ${turn}000`);
-      await tx.query("select set_config('app.user', $1, true)", [id()]);
+      await tx.query("select set_config('app.user', $1, true)", ["a"]);
+      await tx.query(`select set_config('application_name', '${id()}', true)`);
       await add(tx, table);
     },
     "a text of Drizzle": (tx, table, turn) => {
@@ -153,6 +154,30 @@ describe.skipIf(missing).each(["postgres", "postgres-js", "neon"])("over %s", (w
       }, KEY);
     expect(await addAll([])).toBe(await addAll([]));
     await expect(addAll(["orders"])).rejects.toMatchObject(REUSED);
+  });
+
+  test("a tenant that the function sets does not get another tenant's result", async () => {
+    const call = (tenant: string) =>
+      db.transaction(async (tx) => {
+        await tx.sql`select set_config('app.tenant', ${tenant}, true)`;
+        await add(tx);
+        return tenant;
+      }, KEY);
+    expect([await call("a"), await call("a")]).toEqual(["a", "a"]);
+    await expect(call("b")).rejects.toMatchObject(REUSED);
+  });
+
+  test("a batch may set another label in its repeat, but no other tenant", async () => {
+    const call = (tenant: string) =>
+      db.batch([
+        sql`select set_config('application_name', ${id()}, true)`,
+        sql`select set_config('app.tenant', ${tenant}, true)`,
+        sql`insert into orders values ('a')`,
+      ], KEY);
+    await call("a");
+    await call("a");
+    await expect(call("b")).rejects.toMatchObject(REUSED);
+    expect(await written()).toEqual([1, 0]);
   });
 
   test("a function that does not take the transaction runs once", async () => {
