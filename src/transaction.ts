@@ -54,7 +54,7 @@ export class Transaction {
     if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(
-        this.#forLater(),
+        forLater(this, this.#open, this.#owner),
         nested(statement),
         nestedAll(params),
         options,
@@ -117,7 +117,7 @@ export class Transaction {
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
     const isQuiet = this.#open.isQuiet;
-    const tx = isQuiet ? this.#forLater() : this;
+    const tx = isQuiet ? forLater(this, this.#open, this.#owner) : this;
     return deferStatement(this.#owner, () => tx.query<R>(fragment), { isQuiet }, fragment);
   }
 
@@ -128,7 +128,7 @@ export class Transaction {
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof Transaction)) refuseDetached();
     const open = this.#open, { client } = open;
-    const tx = this.#forLater();
+    const tx = forLater(this, this.#open, this.#owner);
     const ended = client.deferredCalls > 0
       ? deferCall(client, () => tx.savepoint(work))
       : open.savepoint(
@@ -138,10 +138,13 @@ export class Transaction {
     if (open.isReplay) ended.catch(() => {});
     return ended;
   }
+}
 
-  /** The handle on which a deferred call still belongs to the savepoint whose function has made it. */
-  #forLater(): Transaction {
-    const scope = this.#open.startingSavepoint;
-    return scope ? new Transaction(this.#open, this.#owner, scope) : this;
-  }
+/**
+ * The handle on which a deferred call still belongs to the savepoint whose function has made it. As a private method it
+ * would make the compiler alias the class, which bundlers then cannot drop.
+ */
+function forLater(tx: Transaction, open: OpenTransaction, owner: SessionOwner): Transaction {
+  const scope = open.startingSavepoint;
+  return scope ? new Transaction(open, owner, scope) : tx;
 }

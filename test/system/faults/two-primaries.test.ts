@@ -94,9 +94,10 @@ describe.skipIf(whyNoCluster())("a new client", { timeout: 60_000 }, () => {
     expect(await firstWrite(s, { buffer: { windowMs: 0 } })).toBe("db2");
     // Open sessions keep the setting of their login.
     await open.discover();
-    expect(open.stats().primary).toBe("db2");
+    expect((await open.query(INSERT)).servedBy).toBe("db2");
+    // The first cluster lacks that write, so it does not get the role back.
     await s.a.query("begin read write; alter database postgres reset all; commit");
     await open.discover();
-    expect((await open.query(INSERT)).servedBy).toBe("db1");
+    expect((await open.query(INSERT)).servedBy).toBe("db2");
   });
 });
