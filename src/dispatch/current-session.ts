@@ -8,6 +8,7 @@
 import { UsageError } from "../errors.ts";
 import type { AsyncLocal, Runtime } from "../ports/runtime.ts";
 import { tenantNames } from "../model/session-settings.ts";
+import { checkRole } from "../sessions/require-tenant.ts";
 import type { SessionContext } from "../sessions/session-context.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Call } from "../call/prepare-operation.ts";
@@ -84,14 +85,17 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#hadIdentity) this.#local?.disable();
   }
 
-  /** Throws a `UsageError` if the runtime could lose the session's tenant, and the call would then run as the login. */
-  checkRuntime(session: S): void {
+  /** Throws a `UsageError` if a call that loses the session would run with more rights, and nothing refuses it. */
+  checkTenant(session: S): void {
+    const { settings } = session["~parts"].client;
+    if (settings.requiredSettings?.length || !session["~defaults"].settings) return;
+    const names = tenantNames(session["~defaults"]);
+    checkRole(settings, names);
     const fault = this.#runtime.asyncLocalFault?.();
-    if (fault === undefined || session["~parts"].client.settings.requiresTenant) return;
-    if (tenantNames(session["~defaults"]).length === 0) return;
+    if (fault === undefined || names.length === 0) return;
     throw new UsageError(
       `This session was refused, because a call could run without its role and settings: ${fault}, ` +
-        "or set requireTenant, or query through db.session()",
+        "or name them in requireTenant, or query through db.session()",
     );
   }
 
@@ -107,7 +111,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   run<T>(session: S | undefined, work: () => T, isAwaited = false): T {
     this.#local ??= this.#runtime.asyncLocal?.();
     if (!this.#local) throw new UsageError(NO_STORAGE);
-    if (session !== undefined) this.checkRuntime(session);
+    if (session !== undefined) this.checkTenant(session);
     const frame: Frame<S> = { session, phase: "calling" };
     const terms = session?.["~defaults"];
     const result = this.#local.run(frame, this.#entering(terms, work));

@@ -189,7 +189,8 @@ export type SettingValue = string | number | bigint | boolean | readonly string[
  */
 export interface SessionOptions extends SessionDefaults {
   /**
-   * The database role of each call, as by `SET LOCAL ROLE`. The login role must be a member of it.
+   * The database role of each call, as by `SET LOCAL ROLE`. The login role must be a member of it. In `withSession`, it
+   * needs a client with `requireTenant`.
    * @default the current session's role, else the login role
    */
   readonly role?: string;

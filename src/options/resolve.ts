@@ -4,7 +4,6 @@
  * @module
  */
 
-import { requestRefusal } from "../sessions/require-tenant.ts";
 import type { CircuitOptions } from "../health/rules/circuit-breaker.ts";
 import {
   byWeights,
@@ -110,10 +109,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     alerts: has.alerts?.readOptions(inspector, given["alerts"]) ?? NO_ALERTS,
     ...read(given["classify"], readClassify) ?? { writingFunctions: [], readingFunctions: [] },
     session: read(given["session"], readYourWrites) ?? { ...group("session"), bookmarkSecrets: [] },
-    requiresTenant: given["requireTenant"] !== undefined,
-    tenantRefusal: has.sessionSettings
-      ? read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal
-      : undefined,
+    ...has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
     columnOfKey: read(given["columnCase"], readColumnCase),
     closeTimeoutMs,
     observer,

@@ -63,18 +63,22 @@ export function readSettings(
 export function readRequired(
   inspector: Inspector,
   value: unknown,
-): BookmarkSettings["tenantRefusal"] {
+): Pick<BookmarkSettings, "requiredSettings" | "tenantRefusal"> {
+  if (value === undefined) return { tenantRefusal: requestRefusal };
   const given = [value].flat();
-  if (given.length > 0 && given.every((name) => typeof name === "string" && name !== "")) {
+  if (given.every((name) => typeof name === "string" && name !== "")) {
     const names = (given as string[]).map(foldName);
-    return (session) => requestRefusal(session) ?? tenantRefusal(names, session);
+    return {
+      requiredSettings: names,
+      tenantRefusal: (session) => requestRefusal(session) ?? tenantRefusal(names, session),
+    };
   }
   inspector.refuse(
     "requireTenant",
     value,
     'the name of a setting, or a list such as ["role", "app.tenant"]',
   );
-  return undefined;
+  return {};
 }
 
 /** `undefined`: the setting cannot have such a value. */

@@ -342,8 +342,9 @@ export interface HoldfastOptions {
   readonly session?: ReadYourWritesOptions;
   /**
    * The settings that identify a tenant, such as `["role", "app.tenant"]`. A call whose session lacks one of them, or has
-   * it empty, fails with a `UsageError` and is not sent, unless the session has `withoutTenant`.
-   * @default none: a call outside a session has the rights of the login role
+   * it empty, fails with a `UsageError` and is not sent, unless the session has `withoutTenant`. With `[]`, a call
+   * outside a session has the rights of the login role.
+   * @default none: as `[]`, but `withSession` and the request wrappers refuse a `role`
    */
   readonly requireTenant?: string | readonly string[];
   /**

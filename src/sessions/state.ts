@@ -27,8 +27,8 @@ export interface ReadYourWritesSettings {
 /** The settings for sessions, and those of the folders below. */
 export interface BookmarkSettings extends FailoverSettings {
   readonly session: ReadYourWritesSettings;
-  /** Whether `requireTenant` is set. */
-  readonly requiresTenant: boolean;
+  /** The names in `requireTenant`. `undefined`: the application has not said what a call outside a session may do. */
+  readonly requiredSettings?: readonly string[] | undefined;
   /** Refuses a session that has no tenant, if `requireTenant` or its request needs one. */
   readonly tenantRefusal?: TenantRefusal | undefined;
 }

@@ -16,6 +16,7 @@ import { responseWith } from "../../integrations/requests/exchange.ts";
 import { honoExchange, respond } from "../../integrations/requests/frameworks.ts";
 import { withBodyIn } from "../../integrations/requests/lazy-body.ts";
 import {
+  checkWrapperRole,
   hasSettings,
   type RequestSettings,
   settingsOf,
@@ -75,11 +76,12 @@ export function holdfastMiddleware(
   options: MiddlewareOptions = {},
 ): MiddlewareHandler<SessionEnv> {
   // Detects the mistake `app.use(holdfastMiddleware)`, where Hono passes `(c, next)` as the arguments. `db` is not
-  // inspected, because it may be a proxy that creates the client at first use.
+  // inspected here, because it may be a proxy that creates the client at first use.
   if (typeof options === "function") {
     throw new UsageError("holdfastMiddleware needs a client: app.use(holdfastMiddleware(db))");
   }
   const { timeoutMs = 30_000, bookmark: carrier = "cookie", readPreference } = options;
+  if (options.scope !== false) checkWrapperRole(db, options);
   const wrapper = { hasSettings: hasSettings(options) };
   const handle = async (
     c: Context<SessionEnv>,

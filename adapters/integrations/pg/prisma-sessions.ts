@@ -93,7 +93,7 @@ export function checkPrisma(
   // A pool that was given a session runs every statement in that session, so Prisma cannot mix sessions.
   if (settings === undefined || caller === session) return undefined;
   if (facts.separatedInPrisma.has(settings) || !PRISMA_READ.test(text)) return undefined;
-  if (client.settings.requiresTenant) {
+  if (client.settings.requiredSettings) {
     return new UsageError(`Nothing was sent, because ${MIXES}`);
   }
   // oxlint-disable-next-line no-console -- otherwise one tenant could silently receive another tenant's rows

@@ -4,8 +4,10 @@
  * @module
  */
 
-import type { Holdfast } from "../../../src/holdfast.ts";
+import { Holdfast } from "../../../src/holdfast.ts";
+import { foldName } from "../../../src/model/values/spelling.ts";
 import type { SessionOptions, SettingValue } from "../../../src/options/call.ts";
+import { checkRole, isRoleSetting } from "../../../src/sessions/require-tenant.ts";
 import type { Exchange } from "./frameworks.ts";
 
 /**
@@ -14,7 +16,7 @@ import type { Exchange } from "./frameworks.ts";
  */
 export interface RequestSettings<Args extends unknown[]>
   extends Pick<SessionOptions, "withoutTenant"> {
-  /** The database role for the request's queries, or a function that returns the role from the handler's arguments. */
+  /** The database role for the request's queries, or a function that returns the role from the handler's arguments. It needs a client with `requireTenant`. */
   readonly role?: string | ((...args: Args) => string | PromiseLike<string>);
   /**
    * The PostgreSQL settings for the request's queries, or a function that returns them from the handler's arguments:
@@ -33,6 +35,16 @@ const NAMES = ["role", "settings", "withoutTenant"] as const;
 
 export function hasSettings(options: RequestSettings<never>): boolean {
   return NAMES.some((name) => name in options);
+}
+
+/**
+ * Throws a `UsageError` if a wrapper sets a role, and its client lacks `requireTenant`. The first request checks what
+ * cannot be known before: the result of a `settings` function, and a proxy that creates the client at its first use.
+ */
+export function checkWrapperRole(db: unknown, { role, settings }: RequestSettings<never>): void {
+  const names = role === undefined ? Object.keys(settings ?? {}).map(foldName) : ["role"];
+  if (!names.some(isRoleSetting) || !(db instanceof Holdfast)) return;
+  checkRole(db["~current"]()["~parts"].client.settings, names);
 }
 
 /** Evaluates `role` and `settings` for one request. The values are validated later, when the session is created. */

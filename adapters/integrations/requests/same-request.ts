@@ -89,7 +89,7 @@ export async function inRequest<T>(
   if (known === undefined && usesCallbacks(exchange)) exchange.response?.once?.("finish", forget);
   let own: Session | undefined;
   const adopt = (opened: Session): Session => {
-    scoped.checkRuntime(opened);
+    scoped.checkTenant(opened);
     const session = forRequest(opened, request, scoped.get());
     if (objects.length > 0) {
       own = session;
@@ -225,7 +225,7 @@ function tenantOf(
 ): Arrival["withheld"] {
   const all = [...tenantNames(defaults), ...defaults.withoutTenant === true ? [] : withheld];
   // `requireTenant` says which settings are the tenant's, and asks for them itself.
-  const names = parts.client.settings.requiresTenant ? all.filter((one) => one === "role") : all;
+  const names = parts.client.settings.requiredSettings?.length ? all.filter((one) => one === "role") : all;
   return names.length === 0 ? undefined : names;
 }
 

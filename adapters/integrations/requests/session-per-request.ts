@@ -30,6 +30,7 @@ import {
 } from "./frameworks.ts";
 import { withBodyIn } from "./lazy-body.ts";
 import {
+  checkWrapperRole,
   hasSettings,
   refuseRequest,
   type RequestSettings,
@@ -115,6 +116,7 @@ export function sessionPerRequest(
 ): object {
   if (typeof db?.withSession !== "function") throw new UsageError(USAGE);
   checkOptions(options);
+  checkWrapperRole(db, options);
   const wrap = (inner: AnyHandler, self?: object): AnyHandler => {
     const wrapper = { hasSettings: hasSettings(options) };
     const wrapped: AnyHandler = function (...args) {

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { stage } from "../../support/stage/mod.ts";
 
 test("runAs() changes the current session only where one of the two has an identity", async () => {
-  const { db } = stage({}, { asyncLocal: () => new AsyncLocalStorage() });
+  const { db } = stage({ requireTenant: [] }, { asyncLocal: () => new AsyncLocalStorage() });
   const scoped = db["~scoped"]();
   const roleOf = () => scoped.get()?.["~defaults"].settings?.entries;
   const tenant = db.session({ role: "ann" }), plain = db.session();

@@ -85,6 +85,7 @@ export function tenants(replicas = 0): Tenants {
       createHoldfast({
         endpoints: [{ id: "a", role: "primary", connector: connectors[way]() }],
         alerts: false,
+        requireTenant: [], // a call that has lost its session shows the login's rows
         ...options,
       }),
   } as Tenants;

@@ -13,9 +13,10 @@ import { tenantApp } from "../tenants/tenant-app.ts";
 type Env = { readonly HoldfastPool: PoolNamespace };
 
 const url = String(env["DATABASE_URL"]);
-const direct = tenantApp(connect(url));
+const direct = tenantApp(connect(url, { requireTenant: [] }));
 const holdfast = onCloudflare<Env>(({ HoldfastPool: by }) => ({
   endpoints: [{ id: "main", connector: pooled(postgres(url), { by, connections: 2 }) }],
+  requireTenant: [],
 }));
 const Pools: PoolClass<Env, DurableObject> = holdfast.pool(DurableObject);
 

@@ -124,6 +124,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind a connect_
         startHttpApi(cluster, {}, {
           endpoints: [{ ...endpoint, connector: connector(url.href) }],
           pool: { min: 0, max: 1 },
+          requireTenant: [],
         });
       return { newApi, other };
     }

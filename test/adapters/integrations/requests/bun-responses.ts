@@ -8,7 +8,7 @@ import { sessionPerRequest } from "../../../../mod.ts";
 
 declare const Bun: { serve(options: object): { url: URL; stop(): unknown } };
 
-const db = connect(process.argv[2]);
+const db = connect(process.argv[2], { requireTenant: [] });
 
 const shared = new Response(null, { status: 202 });
 const RESPONSES = [

@@ -1,6 +1,6 @@
 /**
  * Applications that choose the tenant by a header, and pass the request on to an inner one that has no tenant of its
- * own. The path names the way. The client lacks `requireTenant`, so that a call which has lost its tenant shows.
+ * own. The path names the way. The client has `requireTenant: []`, so that a call which has lost its tenant shows.
  */
 
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";

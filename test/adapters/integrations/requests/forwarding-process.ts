@@ -8,7 +8,7 @@ import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { expressApp, honoApp } from "./forwarding-apps.ts";
 import { serveHono } from "./serve-hono.ts";
 
-const db = connect(process.argv[2]);
+const db = connect(process.argv[2], { requireTenant: [] });
 const server = createServer(expressApp(db)).listen(0, "127.0.0.1");
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;

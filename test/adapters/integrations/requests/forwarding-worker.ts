@@ -8,7 +8,7 @@ import { expressApp, honoApp } from "./forwarding-apps.ts";
 
 /** Only a key: workerd opens no socket for it. */
 const PORT = 8080;
-const db = connect(String(env["URL"]));
+const db = connect(String(env["URL"]), { requireTenant: [] });
 const hono = honoApp(db);
 createServer(expressApp(db)).listen(PORT);
 

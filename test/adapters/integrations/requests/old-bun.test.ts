@@ -35,7 +35,7 @@ test.each(Object.entries<(db: Holdfast, options: object) => Promise<string>>({
 }))(
   "on Bun 1.3.14, %s refuses only a tenant that requireTenant does not guard",
   async (_name, start) => {
-    const db = clientOn("1.3.14");
+    const db = clientOn("1.3.14", { requireTenant: [] });
     for (const options of [TENANT, { role: "member" }, { settings: { search_path: "north" } }]) {
       await expect(start(db, options)).rejects.toMatchObject({ code: "USAGE" });
     }

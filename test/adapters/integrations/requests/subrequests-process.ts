@@ -9,7 +9,7 @@ import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { sessionMiddleware } from "../../../../mod.ts";
 import { serveHono } from "./serve-hono.ts";
 
-const db = connect(process.argv[2]);
+const db = connect(process.argv[2], { requireTenant: [] });
 const WHO = "select coalesce(nullif(current_setting('app.tenant', true), ''), 'none') as id";
 const who = async () => new Response((await db.query<{ id: string }>(WHO)).rows[0]?.id);
 const tenant = sessionMiddleware(db, {

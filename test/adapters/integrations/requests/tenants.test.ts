@@ -391,7 +391,7 @@ describe.skipIf(missing)("a tenant for each request", () => {
       expect(() => core.createHoldfast(options)).toThrow("{ sessionSettings }");
       await using small = core.createHoldfast(options, { sessionSettings: core.sessionSettings });
       await expect(visible(small)).rejects.toThrow("requireTenant");
-      for (const requireTenant of [[], "", true as never]) {
+      for (const requireTenant of [[""], "", true as never]) {
         expect(() => place.open("direct", { requireTenant })).toThrow("the name of a setting");
       }
     });
