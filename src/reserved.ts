@@ -97,8 +97,12 @@ export class ReservedConnection implements AsyncDisposable {
     return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
   }
 
-  /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
-  async "~begin"(text: string): Promise<void> {
+  /**
+   * @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement.
+   * @param isOnly whether the connection is released after this transaction
+   */
+  async "~begin"(text: string, isOnly = false): Promise<void> {
+    this.#reservation.endsWithTransaction = isOnly;
     await this.#reservation.run({ text, params: [], mayDefer: true }, forAnyCaller);
   }
 

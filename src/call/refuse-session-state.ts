@@ -80,18 +80,18 @@ export function poolerError({ id }: HealthEndpoint, lending: Lending, problem: s
   );
 }
 
-/** The pooler's mode, also while the connection is in a transaction. */
+/** The pooler's mode, also while the connection is in a transaction. It then waits `connectMs` for another one. */
 export async function lendingFor(
   endpoint: HealthEndpoint,
   connection: Connection,
   { scope }: Pick<Operation, "scope">,
+  connectMs: number = scope.client.settings.pool.connectTimeoutMs,
 ): Promise<Lending> {
   const known = knownLending(endpoint, connection);
   if (known !== undefined) return known;
   if (connection.inTransaction !== true) return await lendingOf(scope, endpoint, connection);
   // Inside a transaction, a pooler keeps the session in either mode: the mode is found out on other connections.
-  const { settings } = scope.client;
-  const bound = boundOf(scope, settings.pool.connectTimeoutMs);
+  const bound = boundOf(scope, connectMs);
   let other: Connection | undefined;
   try {
     other = await openConnection(endpoint.connector, bound);

@@ -12,11 +12,19 @@ import type { Answer } from "../model/result.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { Clock, Timer } from "../ports/runtime.ts";
+import { baselineOfProcess } from "./session-reset/baseline.ts";
 import { clearSession } from "./session-reset/clear-session.ts";
 import type { Reading, SessionReadings } from "./session-reset/session-readings.ts";
+import {
+  canReset,
+  commitOf,
+  type Reset,
+  type ResetOutcome,
+  sendWithReset,
+} from "./session-reset/with-commit.ts";
 import type { Lease } from "./lease.ts";
 import type { Pool } from "./pool.ts";
-import { type RunRequest, send, sendText } from "./send.ts";
+import { endRequest, type RunRequest, send, sendText } from "./send.ts";
 
 /** Holds at most one connection at a time. */
 export abstract class LeaseHolder {
@@ -27,6 +35,12 @@ export abstract class LeaseHolder {
   needsReset = false;
   /** A SET may be among that. */
   protected mayHaveSet = false;
+  /** The open transaction, or the next request, calls a function or a procedure, which may set a role or settings. */
+  runsCode = false;
+  /** The reset after its last commit has failed. The connection is closed, and still reports the block of that reset. */
+  hasResetFailed = false;
+  /** Whether it gives its connection back by `reset`, which also ends locks. Otherwise only a commit resets the session. */
+  protected readonly clearsAll: boolean;
   protected readonly clock: Clock;
   /** Behind a pooler, from the first request on. A failed attempt may take the lease, so the pool's readings are kept too. */
   #read: { readonly by: SessionReadings; readonly reading: Reading } | undefined;
@@ -35,8 +49,9 @@ export abstract class LeaseHolder {
   #idleUntil = Infinity;
   #onIdleEnd: ((isTimeout?: boolean) => void) | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, clearsAll: boolean) {
     this.clock = clock;
+    this.clearsAll = clearsAll;
   }
 
   /** The pool of the connection. Only asked while there is one. */
@@ -74,15 +89,57 @@ export abstract class LeaseHolder {
     return false;
   }
 
-  /** As `send`, for a holder that may call `reset`. Behind a pooler, the session is read before its first request. */
+  /** For `Reset.testPooler`. */
+  protected get poolerTest(): Reset["testPooler"] {
+    return undefined;
+  }
+
+  /** Called when a reset has gone with the commit. */
+  protected noteReset(_outcome: ResetOutcome["reset"]): void {
+    this.needsReset = false;
+  }
+
+  /** As `send`, for a holder whose session is reset. Behind a pooler, the session is read before its first request. */
   protected sendBeforeReset(connection: Connection, request: RunRequest): Promise<Answer> {
     if (this.#read && connection.inTransaction !== true) this.#read.reading.isComplete = false;
-    if (this.#read || !connection.mayHaveConnectQuery) return send(connection, request);
-    const { readings } = this.pool, reading: Reading = { found: undefined, isComplete: false };
-    this.#read = { by: readings, reading };
+    if (!this.runsCode) return this.#sendAfterReading(connection, request);
+    return this.#sendWithReset(connection, request).finally(() => {
+      this.runsCode &&= connection.inTransaction === true;
+    });
+  }
+
+  #sendAfterReading(connection: Connection, request: RunRequest): Promise<Answer> {
+    const reading = this.#beginReading(connection);
+    if (!reading) return send(connection, request);
+    const need = { needsReset: this.needsReset || this.runsCode, isOptional: !this.clearsAll };
+    return this.pool.readings.sendFirst(connection, request, reading, need);
+  }
+
+  /** `undefined`: the session needs no reading, or it is too late for one. */
+  #beginReading(connection: Connection): Reading | undefined {
+    if (this.#read || !connection.mayHaveConnectQuery) return undefined;
+    const reading: Reading = { found: undefined, isComplete: false };
+    this.#read = { by: this.pool.readings, reading };
     // A transaction would show its local settings.
-    if (connection.inTransaction === true) return send(connection, request);
-    return readings.sendFirst(connection, request, reading, this.needsReset);
+    return connection.inTransaction === true ? undefined : reading;
+  }
+
+  async #sendWithReset(connection: Connection, request: RunRequest): Promise<Answer> {
+    const { readings } = this.pool, { clearsAll } = this;
+    const commit = canReset(connection, readings) && commitOf(connection, request);
+    if (!commit) return await this.#sendAfterReading(connection, request);
+    const reading = this.#beginReading(connection);
+    if (reading) await readings.readAhead(connection, request, reading, !clearsAll);
+    if (!readings.isSupported) return await send(connection, request);
+    const baseline = connection.mayHaveConnectQuery
+      ? baselineOfProcess(readings.known, readings.usual?.settings, true)
+      : undefined;
+    const terms = { baseline, clearsAll, testPooler: this.poolerTest };
+    const { reset, ...outcome } = await sendWithReset(connection, request, commit, terms);
+    this.hasResetFailed = reset === "failed";
+    if (reset === "failed") readings.noteNeeded(this.#read?.reading.opening);
+    if (reset !== "skipped") this.noteReset(reset);
+    return endRequest(request, outcome);
   }
 
   /** Calls `onEnd` if the connection is lost before `setBusy`, or is still idle at the time `until`. */
@@ -153,6 +210,8 @@ export abstract class LeaseHolder {
     this.isTainted = false;
     this.needsReset = false;
     this.mayHaveSet = false;
+    this.runsCode = false;
+    this.hasResetFailed = false;
     return lease;
   }
 

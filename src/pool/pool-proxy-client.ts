@@ -60,7 +60,7 @@ export class PoolProxyClient extends LeaseHolder {
   toldRole: Role | undefined;
 
   constructor(proxy: ProxiedPool) {
-    super(proxy.terms.clock);
+    super(proxy.terms.clock, true);
     this.#proxy = proxy;
   }
 
@@ -84,6 +84,7 @@ export class PoolProxyClient extends LeaseHolder {
       const { leavesState, callsUnknown, intent } = this.#proxy.classify(text);
       this.isTainted ||= leavesState;
       this.needsReset ||= callsUnknown === true || options.clearsSession === true;
+      this.runsCode ||= callsUnknown === true && connection.isPooled === true;
       const mayReset = this.needsReset || intent === "transaction";
       return await this.#runOn(connection, statementRequest(text, params, options), mayReset);
     } finally {
@@ -168,7 +169,7 @@ export class PoolProxyClient extends LeaseHolder {
   #afterStatement(connection: Connection): void {
     const { dialect, cancels, terms: { clock, limits, idleTransactionMs } } = this.#proxy;
     this.toldRole = connection.toldRole;
-    if (connection.inTransaction !== true) {
+    if (connection.inTransaction !== true || this.hasResetFailed) {
       void this.reset(dialect, { clock, limitMs: limits.validateTimeoutMs, cancels });
       return;
     }

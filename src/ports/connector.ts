@@ -131,6 +131,8 @@ export interface RunOptions {
   readonly clearsSession?: boolean | undefined;
   /** @internal On all steps of `runSteps`, with `isOneOff`: no other client gets the session unless all succeed (`Connection.holdsSession`). */
   readonly holdsSession?: boolean | undefined;
+  /** @internal Its rows have no date, so it may share a request with a step that changes their format. */
+  readonly hasNoDates?: boolean | undefined;
   /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */
   readonly mayCommit?: boolean;
   /**

@@ -121,3 +121,8 @@ function combineStatements(one: StatementFinding, other: StatementFinding): Stat
 export function isPureRead({ intent, callsUnknown, leavesState }: Classification): boolean {
   return intent === "read" && callsUnknown !== true && !leavesState;
 }
+
+/** Whether it runs a function, a procedure or a block of the application, which may leave any session state. */
+export function runsCode({ callsUnknown, queryType }: Classification): boolean {
+  return callsUnknown === true || queryType === "procedure";
+}

@@ -57,20 +57,20 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   begin: QueuedStatement | undefined;
   /** Why the open transaction has failed without the server's knowledge (`refused-statement.ts`). */
   refused: { readonly error: unknown } | undefined;
-  readonly #resets: boolean;
 
-  /** @param resets whether it gives its connection back by `reset` */
-  constructor(scope: SessionScope, terms: Terms, needsPrimary: boolean, resets = false) {
-    super(scope.client.runtime.clock);
+  constructor(scope: SessionScope, terms: Terms, needsPrimary: boolean, clearsAll: boolean) {
+    super(scope.client.runtime.clock, clearsAll);
     this.scope = scope;
     this.client = scope.client;
     this.terms = terms;
     this.needsPrimary = needsPrimary;
-    this.#resets = resets;
   }
 
   /** Whether a transaction is open, and has not failed. */
   protected abstract get isCommittable(): boolean;
+
+  /** Whether a pooler's server session may have to be read before the first request. */
+  protected abstract get readsSession(): boolean;
 
   abstract mayStartAgain(): boolean;
 
@@ -161,7 +161,8 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
       idempotent: statement.idempotent !== false,
       mayCommit: statement.mayCommit === true,
       trace: statement.trace,
-      isolate: this.#resets && this.lease?.isViaPooler ? this.#sendBeforeReset() : terms.isolate,
+      isolate: terms.isolate ??
+        (this.runsCode || this.readsSession ? this.#sendBeforeReset() : undefined),
       hasIdempotencyKey: terms.hasIdempotencyKey === true,
       pinnedConnection: this,
       batch: undefined,

@@ -20,9 +20,11 @@ import type { Result, Row } from "../model/result.ts";
 import { tellQuietly } from "../observability/event-bus.ts";
 import type { Lease } from "../pool/lease.ts";
 import { countReserved, type Permits } from "../pool/rules/permits.ts";
+import type { Reset, ResetOutcome } from "../pool/session-reset/with-commit.ts";
 import type { Notice, Notification, TransactionState } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
+import { runsCode } from "../statement/classify.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import { isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin, plainBeginCommand } from "./begin.ts";
@@ -47,10 +49,12 @@ import {
   lostEarlier,
   noLongerPrimary,
   RELEASED,
+  settingsNotKept,
 } from "./reserve-loss.ts";
 import {
   leavesForGood,
   mayHaveWritten,
+  poolerTestOf,
   refuseLoss,
   removeListeners,
   type ReservedCall,
@@ -99,6 +103,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   sendsTogether = false;
   /** Whether the COMMIT of a failed transaction rejects. A drop-in passes on the server's ROLLBACK, as its driver does. */
   rejectsFailedCommit: boolean;
+  /** Whether its holder releases it after one transaction, and so needs nothing that is left in the session. */
+  endsWithTransaction = false;
   #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
@@ -154,6 +160,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return stateOf(this) === "open";
   }
 
+  protected get readsSession(): boolean {
+    return this.clearsAll && this.lease?.isViaPooler === true;
+  }
+
   mayStartAgain(): boolean {
     return this.terms.mayStartAgain?.() ?? this.#mayBegin;
   }
@@ -168,15 +178,36 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   }
 
   noteState(plan: Plan): void {
-    const { leavesState, callsUnknown, queryType } = plan.classification;
+    const { leavesState } = plan.classification;
     plan.session?.forEach(({ leaves }) => {
       this.#listens ||= leaves === "listen";
       this.#locks ||= leaves === "lock";
     });
     this.mayHaveSet ||= leavesState;
-    this.needsReset ||= leavesState || callsUnknown === true || queryType === "procedure";
-    this.needsReset ||= !this.terms.native && undoesConnectQuery(this.connection, plan);
+    const maySet = runsCode(plan.classification) ||
+      this.clearsAll && undoesConnectQuery(this.connection, plan);
+    this.needsReset ||= leavesState || maySet;
+    if (maySet && this.clearsAll) this.noteUnseenSettings();
     this.isTainted ||= leavesForGood(plan);
+  }
+
+  /** A statement may set a role or settings, which a pooler in transaction mode would give to its next client. */
+  noteUnseenSettings(): void {
+    const { connection } = this;
+    if (connection?.isPooled !== true || this.keepsSession) return;
+    // Without a baseline, nothing shows whether a test of the pooler is due.
+    this.runsCode ||= connection.mayHaveConnectQuery === true || !this.poolerTest;
+  }
+
+  protected override get poolerTest(): Reset["testPooler"] {
+    return this.endsWithTransaction ? undefined : poolerTestOf(this);
+  }
+
+  protected override noteReset(outcome: ResetOutcome["reset"]): void {
+    if (this.endsWithTransaction) return super.noteReset(outcome);
+    // As with `pg`, a client of `holdfast/pg` goes on without them.
+    if (outcome === "done" || !this.clearsAll) return;
+    this.#dueLoss = settingsNotKept(this.endpoint as HealthEndpoint);
   }
 
   /** Whether `close()` may end it at once while it is idle outside a transaction. */

@@ -12,6 +12,7 @@ import {
   type ErrorFacts,
   type HoldfastError,
   UnavailableError,
+  UsageError,
 } from "../errors.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { Failure } from "../model/failure.ts";
@@ -53,6 +54,16 @@ export function noLongerPrimary(endpoint: HealthEndpoint): Loss {
     `${UNDONE}. Reserve another one`;
   return (executed) =>
     new UnavailableError(message, { ...facts(endpoint, executed), kind: "unavailable" });
+}
+
+/** Later statements would run with the role and the schema of the login. */
+export function settingsNotKept(endpoint: HealthEndpoint): Loss {
+  const message =
+    `A function has set a role or settings on a reserved connection, and endpoint "${endpoint.id}" is a pooler that ` +
+    "may give each transaction another session. They were reset, and nothing more runs on the connection. " +
+    "Call the function in the transaction that needs it, or use db.withSession(work, { role, settings }). " +
+    'If the pooler is in session mode, say so: pooler: "session"';
+  return (executed) => new UsageError(message, facts(endpoint, executed));
 }
 
 export function diedIdle(endpoint: HealthEndpoint, endedBy: Failure | undefined): Loss {

@@ -6,10 +6,10 @@
  */
 
 import type { Call, InsideCall } from "../call/prepare-operation.ts";
-import { poolerError } from "../call/refuse-session-state.ts";
+import { lendingFor, poolerError } from "../call/refuse-session-state.ts";
 import type { Break } from "../call/retry/crashes.ts";
 import { DeadlineError, isHoldfastError } from "../errors.ts";
-import { lendingOf } from "../health/detect-pooler.ts";
+import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
@@ -61,8 +61,8 @@ export interface ReservedCall extends InsideCall, Pick<Call, "intent" | "timeout
 type Holder = ConnectionHolder<ReserveTerms>;
 
 /** The last state that the database reported, unless it lacks a BEGIN or a refusal; `idle` also for connectors that report none. */
-export function stateOf({ connection, begin, refused }: Holder): TransactionState {
-  if (!connection) return "idle";
+export function stateOf({ connection, begin, refused, hasResetFailed }: Holder): TransactionState {
+  if (!connection || hasResetFailed) return "idle";
   if (refused) return "failed";
   if (begin) return "open";
   return connection.transactionState ?? (connection.inTransaction === true ? "open" : "idle");
@@ -71,6 +71,14 @@ export function stateOf({ connection, begin, refused }: Holder): TransactionStat
 /** Whether session state stays with its connection. Only outside a transaction. */
 export async function keepsSession({ scope, endpoint, connection }: Holder): Promise<boolean> {
   return !endpoint || !connection || await lendingOf(scope, endpoint, connection) === "kept";
+}
+
+/** A function that finds out the pooler's mode. `undefined`: it is known to be transaction mode. */
+export function poolerTestOf(holder: Holder): (() => Promise<Lending>) | undefined {
+  const { endpoint, connection } = holder;
+  if (!endpoint || !connection || knownLending(endpoint, connection) === "lent") return undefined;
+  // Other clients of a full pooler wait for its session meanwhile.
+  return () => lendingFor(endpoint, connection, holder, holder.client.settings.probe.timeoutMs);
 }
 
 /** Throws if a pooler would not keep the session state that the statement leaves. */

@@ -123,10 +123,10 @@ export function sendSteps(
 ): Promise<SentSteps> {
   const endpoint = holder.endpoint as HealthEndpoint;
   const operations = prepareSteps(holder, group, timeoutMs);
+  for (const { plan } of operations) holder.noteState(plan);
   const whole = operations.length === 1
     ? operations[0]
     : together(holder, group, operations, ahead);
-  for (const { plan } of operations) holder.noteState(plan);
   whole.attempts = 1;
   whole.circuitRound = endpoint.circuit.round;
   return new Promise((resolve) => {

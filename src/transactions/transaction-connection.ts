@@ -25,6 +25,7 @@ import { isBehind } from "../sessions/wait-for-position.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
+import { runsCode } from "../statement/classify.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
@@ -73,7 +74,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   #progress = JUST_BEGUN;
 
   constructor(scope: SessionScope, call: TransactionCall, deadlineAt: number) {
-    super(scope, call, !call.readOnly);
+    super(scope, call, !call.readOnly, false);
     this.#deadlineAt = deadlineAt;
     this.writes = call.writes ?? call.hasIdempotencyKey;
     this.breaks = call.breaks;
@@ -81,6 +82,10 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   protected get isCommittable(): boolean {
     return !this.refused && this.connection?.transactionState !== "failed";
+  }
+
+  protected get readsSession(): boolean {
+    return this.connection?.mayHaveConnectQuery === true;
   }
 
   /** Whether MySQL may have committed a write before the transaction's COMMIT. */
@@ -114,6 +119,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   noteState({ classification }: Plan): void {
     this.isTainted ||= classification.leavesState;
+    this.runsCode ||= runsCode(classification) && this.client.dialect === "postgres";
   }
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */

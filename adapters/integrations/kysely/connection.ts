@@ -193,11 +193,12 @@ export class HoldfastConnection implements DatabaseConnection {
 
   async begin({ isolationLevel, accessMode }: TransactionSettings): Promise<void> {
     this.#releaseCheck = undefined;
+    const isOnly = !this.#reserved && purposeOf(this.#acquiredWith, undefined) === "statement";
     const reserved = await this.#reserve(accessMode === "read only");
     const level = isolationLevel === undefined ? "" : ` isolation level ${isolationLevel}`;
     const access = accessMode === undefined ? "" : ` ${accessMode}`;
     if (this.#session().dialect === "postgres") {
-      await reserved["~begin"](`start transaction${level}${access}`);
+      await reserved["~begin"](`start transaction${level}${access}`, isOnly);
       return;
     }
     // In MySQL the isolation level must be set before the transaction starts.

@@ -288,8 +288,17 @@ export class OwnConnection extends LeaseOwner {
     const reading = this.readSession(lease), names = this.calledNames;
     if (reading || !names || !lease.isViaPooler) return reading;
     this.calledNames = undefined;
-    return refuseHiddenLock(this.#group, endpoint, lease, names);
+    const checked = refuseHiddenLock(this.#group, endpoint, lease, names);
+    return checked?.then(() => this.#noteHiddenSettings(names)) ?? this.#noteHiddenSettings(names);
   };
+
+  /** Behind a pooler, a commit resets what a function may have set, before another client gets the server session. */
+  #noteHiddenSettings(names: readonly string[]): undefined {
+    if (!this.state.isInTransaction || this.lending === "kept") return;
+    if (this.#group.catalog.effectsOf(names)?.sets !== false) {
+      this.reservation?.noteUnseenSettings();
+    }
+  }
 
   /** Called after each statement. Even after a success the connection may be gone, if it closed right behind the result. */
   finish(needs: SessionNeeds, hasSucceeded: boolean): void {
@@ -319,7 +328,9 @@ export class OwnConnection extends LeaseOwner {
     // A tainted connection cannot be reset and closes with its reservation, which would lose any unchecked state.
     state.sets ||= reservation.isTainted && state.unchecked.size > 0;
     const mayBeOpen = this.isSticky && this.lease && !this.lease.connection.transactionState;
-    if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
+    if (this.applied.local?.hasClosed || reservation.hasResetFailed) {
+      state.sets = state.holds = state.locks = false;
+    }
     if (!state.isPresent && !mayBeOpen) this.unreserve();
     else this.#verifyState(reservation, isReleased);
   }

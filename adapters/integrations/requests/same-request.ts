@@ -225,7 +225,9 @@ function tenantOf(
 ): Arrival["withheld"] {
   const all = [...tenantNames(defaults), ...defaults.withoutTenant === true ? [] : withheld];
   // `requireTenant` says which settings are the tenant's, and asks for them itself.
-  const names = parts.client.settings.requiredSettings?.length ? all.filter((one) => one === "role") : all;
+  const names = parts.client.settings.requiredSettings?.length
+    ? all.filter((one) => one === "role")
+    : all;
   return names.length === 0 ? undefined : names;
 }
 

@@ -21,11 +21,20 @@ export const STORED_HASH: string = `coalesce(pg_catalog.current_setting('${BASEL
 const OF_THE_CLIENT =
   "{application_name,client_encoding,DateStyle,IntervalStyle,standard_conforming_strings,TimeZone}";
 
+/** An expression for `settings`, a result of `READ_SETTINGS`, as JSON and without those of the client. */
+function ofSession(settings: string): string {
+  const json = `pg_catalog.convert_from(pg_catalog.decode(${settings}, 'hex'), 'UTF8')`;
+  return `(${json}::pg_catalog.jsonb - '${OF_THE_CLIENT}'::pg_catalog.text[])`;
+}
+
+/** The same for a session on which nothing was set since its login. */
+const OF_THE_LOGIN =
+  "(select pg_catalog.jsonb_build_object('role', 'none', 'session_authorization', " +
+  "pg_catalog.pg_get_userbyid(usesysid)) from pg_catalog.pg_stat_get_activity(pg_catalog.pg_backend_pid()))";
+
 /** An expression for the hash of `settings`, a result of `READ_SETTINGS`. */
 export function hashOf(settings: string): string {
-  const json = `pg_catalog.convert_from(pg_catalog.decode(${settings}, 'hex'), 'UTF8')`;
-  const own =
-    `(${json}::pg_catalog.jsonb - '${OF_THE_CLIENT}'::pg_catalog.text[])::pg_catalog.text`;
+  const own = `${ofSession(settings)}::pg_catalog.text`;
   return `pg_catalog.encode(pg_catalog.sha256(pg_catalog.convert_to(${own}, 'UTF8')), 'hex')`;
 }
 
@@ -43,15 +52,22 @@ export const PRESENT: string = `(select (${READ_SETTINGS}) as present offset 0) 
  *
  * @param known what was read of some sessions, by process
  * @param usual the last baseline that was read of any session
+ * @param hasRunCode whether the caller's function has run on that very session. Without a hash, its settings then count as
+ * its baseline only if they are the usual ones, or else those of its login.
  */
 export function baselineOfProcess(
   known: ReadonlyMap<number, string>,
   usual: string | undefined,
+  hasRunCode = false,
 ): string {
   const ifBaseline = (settings: string): string =>
     `when ${STORED_HASH} in ('', ${hashOf(settings)}) then ${settings}`;
-  const orUsual = usual === undefined ? "" : ifBaseline(`'${usual}'`);
-  const other = `(select case ${ifBaseline("present")} ${orUsual} end from ${PRESENT})`;
+  const expected = usual === undefined ? OF_THE_LOGIN : ofSession(`'${usual}'`);
+  const isUnchanged = hasRunCode ? `${ofSession("present")} = ${expected}` : "true";
+  const orUsual = usual === undefined ? "" : `when ${hashOf(`'${usual}'`)} then '${usual}'`;
+  const other =
+    `(select case ${STORED_HASH} when '' then case when ${isUnchanged} then present end ` +
+    `when ${hashOf("present")} then present ${orUsual} end from ${PRESENT})`;
   if (known.size === 0) return other;
   const cases = Array.from(known, ([processId, found]) => `when ${processId} then '${found}'`);
   const read = `case pg_catalog.pg_backend_pid() ${cases.join(" ")} end`;

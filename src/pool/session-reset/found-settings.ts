@@ -55,6 +55,12 @@ export function checkSettings(found: string, exempt: readonly number[] = []): st
   return `do $$ ${ifChanged(found, raise, `(${settings})`)} $$`;
 }
 
+/** Fails if the session has other settings than `baseline`, an expression that may be NULL. */
+export function checkBaseline(baseline: string): string {
+  return `do $$ /* holdfast: checks the session */ begin if (${READ_SETTINGS}) is distinct from ${baseline} then ` +
+    `raise 'holdfast: a function has changed this server session' using errcode = '${OTHER_SETTINGS_FOUND}'; end if; end $$`;
+}
+
 /** No array of integers while `array_nulls` is off. */
 const NULL_ARRAY = "'{null}'";
 

@@ -1,7 +1,7 @@
 /**
  * Reads the role and the settings of a pooler's server session before a caller uses it, so that its reset can restore them.
  *
- * In transaction mode the reset may reach another session. So a reading names its backend process, and counts until a reset
+ * In transaction mode a reset that does not go with the commit (`with-commit.ts`) may reach another session. So a reading names its backend process, and counts until a reset
  * has reached that process. A caller who gets the session before then takes over that reading, because its own may show
  * what the earlier caller has left. Callers in other processes notice that by the session's hash (`baseline.ts`).
  *
@@ -45,6 +45,14 @@ export interface Reading {
   opening?: string | undefined;
 }
 
+/** What decides whether a caller gets a reading, which takes the server longer than a short transaction. */
+interface ReadingNeed {
+  /** Whether that is known already. If not, earlier callers with the same first statement decide. */
+  readonly needsReset: boolean;
+  /** Whether its reset usually succeeds without a reading, as one that goes with the commit does. */
+  readonly isOptional: boolean;
+}
+
 /** A result of `READ_SETTINGS`, and of `hashOf` for it. */
 interface HashedSettings {
   readonly settings: string;
@@ -69,29 +77,41 @@ export class SessionReadings {
 
   /**
    * Sends a caller's first request, after the reading. A deferred BEGIN takes it along, in the same round trip and session.
-   *
-   * @param needsReset whether that is known already. If not, earlier callers with the same first statement decide, because
-   * the server takes longer for the reading than for a short transaction.
    */
   async sendFirst(
     connection: Connection,
     request: RunRequest,
     reading: Reading,
-    needsReset: boolean,
+    { needsReset, isOptional }: ReadingNeed,
   ): Promise<Answer> {
     const isTransaction = request.kind === "transaction";
-    const { text } = request.steps[1] ?? request.steps[0] as Step; // never empty
-    if (!needsReset) reading.opening = text;
-    const expectsReset = needsReset || this.#openings.has(text);
-    const isWanted = expectsReset || this.#count < FIRST_READINGS ||
+    const expectsReset = needsReset || this.#expectsReset(request, reading);
+    const isWanted = expectsReset || this.#count < FIRST_READINGS && !isOptional ||
       this.#openings.size === MAX_OPENINGS;
     // RDS Proxy pins a connection for a `set_config`, as it does for a reset. PgBouncer pins none.
-    const storesHash = expectsReset || connection.holdsSession === true;
+    const storesHash = expectsReset && !isOptional || connection.holdsSession === true;
     if (isWanted && isTransaction && this.isSupported) {
       return await this.#sendWithBegin(connection, request, reading, storesHash);
     }
     if (isWanted) await this.read(connection, reading, storesHash);
     return await send(connection, request);
+  }
+
+  /** Called before a caller's first request that takes its reset along, and so needs the reading's answer before. */
+  async readAhead(
+    connection: Connection,
+    request: RunRequest,
+    reading: Reading,
+    isOptional: boolean,
+  ): Promise<void> {
+    if (isOptional && !this.#expectsReset(request, reading)) return;
+    await this.read(connection, reading, !isOptional || connection.holdsSession === true);
+  }
+
+  /** Whether earlier callers with the same first statement needed a reading. */
+  #expectsReset({ steps }: RunRequest, reading: Reading): boolean {
+    reading.opening = (steps[1] ?? steps[0] as Step).text; // never empty
+    return this.#openings.has(reading.opening);
   }
 
   /** Reads in a round trip of its own, outside a transaction. Rejects with a `Failure`. */
@@ -110,11 +130,21 @@ export class SessionReadings {
     connection.positionCheck = check;
   }
 
+  /** The settings that were read of the sessions in use, and of those that await their reset, by process. */
+  get known(): ReadonlyMap<number, string> {
+    return this.#byProcess([...this.#inUse]);
+  }
+
+  /** Later callers with this first statement get a reading. */
+  noteNeeded(opening: string | undefined): void {
+    if (opening !== undefined && this.#openings.size < MAX_OPENINGS) this.#openings.add(opening);
+  }
+
   /** Returns the settings that the reset after `reading` has to restore, by the process that it may reach. */
   beginReset({ found, opening }: Partial<Reading> = {}): ReadonlyMap<number, string> {
-    if (opening !== undefined && this.#openings.size < MAX_OPENINGS) this.#openings.add(opening);
+    this.noteNeeded(opening);
     if (found) this.#unrestored.set(found.processId, found.settings);
-    const known = this.#byProcess([...this.#inUse]);
+    const known = this.known;
     const [oldest] = this.#unrestored.keys();
     if (oldest !== undefined && this.#unrestored.size > MAX_UNRESTORED) {
       this.#unrestored.delete(oldest);

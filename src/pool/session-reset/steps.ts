@@ -18,6 +18,7 @@ const UNNAMED: RunOptions = {
   raw: true,
   protocol: "unnamed",
   safety: "read",
+  hasNoDates: true,
 };
 export const own = (text: string): Step => ({ text, params: [], options: UNNAMED });
 export const BEGIN: Step = own("begin");

@@ -15,11 +15,15 @@ import { OTHER_SETTINGS_FOUND, restoreSettings } from "./found-settings.ts";
 export const CLEAR =
   "set session authorization default; reset role; reset all; close all; unlisten *; discard temp";
 
+/** What a rollback leaves, but for prepared statements. */
+export const LOCKS_AND_SEQUENCES =
+  "perform pg_catalog.pg_advisory_unlock_all(); discard sequences;";
+
 /**
  * What a rollback leaves. The driver's own prepared statements are not `from_sql`, and stay. Each function and table is
  * named with its schema, because the caller may have changed `search_path`.
  */
-const NOT_TRANSACTIONAL = "perform pg_catalog.pg_advisory_unlock_all(); discard sequences; " +
+const NOT_TRANSACTIONAL = `${LOCKS_AND_SEQUENCES} ` +
   "for one in select name from pg_catalog.pg_prepared_statements where from_sql loop " +
   "execute pg_catalog.format('deallocate %I', one); end loop;";
 

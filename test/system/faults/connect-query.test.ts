@@ -56,6 +56,11 @@ async function released(db: Holdfast): Promise<void> {
   });
 }
 
+/** A test of the mode inside a transaction would wait for a second session, and PgBouncer may close the one that it gets. */
+async function learnMode(db: Holdfast): Promise<void> {
+  await db.reserve((one) => one.query("set work_mem = 66")).catch(() => {});
+}
+
 async function drain(source: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of source);
 }
@@ -122,6 +127,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       test.each(uses)("%s leaves the server session as it was found", async (_, use) => {
         const { db, other, found } = await start({ mode, connector, size });
         expect(found).toMatchObject([{ current_user: "web", timeout: "54321ms" }]);
+        await learnMode(db);
         const { rows: session } = await db.query(PID);
         for (const text of ["select tax()", "select leave()"]) {
           await use(db, text);
@@ -168,7 +174,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     });
   });
 
-  test("in undeclared session mode, a function's SET lasts until the release", async () => {
+  test("where the mode cannot be found out, no statement runs without a function's SET", async () => {
     const { url, found } = await start({ mode: "session", size: 4 });
     await using db = createHoldfast({
       endpoints: [{ id: "main", role: "primary", connector: postgres(url) }],
@@ -176,7 +182,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     });
     await db.reserve(async (one) => {
       for (const text of ["begin", "select leave()", "commit"]) await one.query(text);
-      expect((await one.query(STATE)).rows).toMatchObject([{ memory: "77kB", tenant: "ann" }]);
+      await expect(one.query(STATE)).rejects.toThrow('pooler: "session"');
     });
     expect((await db.query(STATE)).rows).toEqual(found);
   });
@@ -252,6 +258,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
       "a reset removes what a client has left without one (warm: %s)",
       async (isWarm) => {
         const { db, url, other, found } = await start({ connector });
+        await learnMode(db);
         await db.reserve((one) => one.query("select tax()"));
         const { rows: session } = await other.query(PID);
         await other.query("select enter()");
@@ -332,8 +339,8 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     const untouched = [{ current_user: "web", own: true }];
     const reserved = await db.reserve();
     await reserved["~begin"]("begin");
-    await reserved.query("select leave()");
-    await reserved.query("commit");
+    // The reset after a script that commits follows at the release.
+    await reserved.query("select leave(); commit");
     await other.query("begin");
     const { rows: session } = await db.query(PID);
     expect((await other.query(isOwn)).rows).toMatchObject([{ own: false }]);

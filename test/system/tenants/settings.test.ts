@@ -241,7 +241,10 @@ describe.skipIf(missing)("a session's role and settings", () => {
 
   test("many sessions share a pipeline, and a refused role fails only its own statement", async () => {
     await using trips = await countRoundTrips(place.cluster.primary.port);
-    await using db = connect(trips.via(place.cluster.primary.url()), { pool: { max: 1 }, requireTenant: [] });
+    await using db = connect(trips.via(place.cluster.primary.url()), {
+      pool: { max: 1 },
+      requireTenant: [],
+    });
     const callers = [
       db,
       db.session(as("t1")),

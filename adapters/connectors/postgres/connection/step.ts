@@ -50,6 +50,7 @@ export const COMMAND: RunOptions = {
   raw: true,
   protocol: "unnamed",
   safety: "read",
+  hasNoDates: true,
 };
 
 /**

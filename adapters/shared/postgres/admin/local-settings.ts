@@ -15,9 +15,9 @@ import { clientFailure } from "../protocol/failure.ts";
 import type { TransactingConnection } from "./transaction-blocks.ts";
 import type { Refusals } from "./refusals.ts";
 
-/** The settings whose reports hold behind a pooler too. */
+/** The settings whose reports hold behind a pooler too. Of `in_hot_standby` only the presence does. */
 export const TRACKED: RegExp =
-  /^(?:timezone|datestyle|(?:server|client)_encoding|server_version|standard_conforming_strings)$/i;
+  /^(?:timezone|datestyle|(?:server|client)_encoding|server_version|standard_conforming_strings|in_hot_standby)$/i;
 
 /** A write for a proxy that goes by the first word or by the syntax tree. It locks nothing, and runs on a standby. */
 export const LIKE_A_WRITE = "(select now() for update)";

@@ -11,7 +11,9 @@ const NO_OPTION = { requireTenant: undefined as never };
 
 type Handler = () => Promise<Response>;
 const behind = (middleware: ReturnType<typeof holdfastMiddleware>, handler: Handler) => {
-  const app = new Hono().use(middleware).get("/", handler).onError((error) => Promise.reject(error));
+  const app = new Hono().use(middleware).get("/", handler).onError((error) =>
+    Promise.reject(error)
+  );
   return async () => await app.request("/");
 };
 const WRAPPERS = Object.entries<(db: Holdfast, options: object, handler: Handler) => Handler>({
@@ -31,7 +33,9 @@ describe.skipIf(missing)("a session with a role", () => {
     { role: "member", withoutTenant: true },
   ])("%j is refused before its work, and when a wrapper is made", async (options) => {
     await using db = place.open("direct", NO_OPTION);
-    await expect(db.withSession(() => expect.unreachable(), options)).rejects.toMatchObject(REFUSED);
+    await expect(db.withSession(() => expect.unreachable(), options)).rejects.toMatchObject(
+      REFUSED,
+    );
     for (const [, wrap] of WRAPPERS) {
       expect(() => wrap(db, options, who(db))).toThrow(expect.objectContaining(REFUSED));
     }
@@ -69,7 +73,9 @@ describe.skipIf(missing)("a session with a role", () => {
     await using db = place.open("direct", NO_OPTION);
     const expected = [{ role: "member", tenant: "t1" }];
     expect((await db.session(as("t1")).query(WHO)).rows).toEqual(expected);
-    const app = new Hono().use(holdfastMiddleware(db, { ...as("t1"), scope: false }))
+    const app = new Hono().use(
+      holdfastMiddleware(db, { role: "member", settings: { "app.tenant": "t1" }, scope: false }),
+    )
       .get("/", async (c) => c.json((await c.var.db.query(WHO)).rows));
     expect(await (await app.request("/")).json()).toEqual(expected);
   });

@@ -117,7 +117,7 @@ export class Run implements Request {
     let checks = 0;
     for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
       const isFirst = this.end === this.next;
-      const readsDates = step.options !== COMMAND && !step.options.holdsSession;
+      const readsDates = !step.options.hasNoDates && !step.options.holdsSession;
       if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
       let plan: Plan;
       try {
