@@ -37,6 +37,8 @@ export abstract class LeaseHolder {
   protected mayHaveSet = false;
   /** The open transaction, or the next request, calls a function or a procedure, which may set a role or settings. */
   runsCode = false;
+  /** Whether it gives the connection up after one transaction, and so needs nothing that is left in the session. */
+  endsWithTransaction = true;
   /** The reset after its last commit has failed. The connection is closed, and still reports the block of that reset. */
   hasResetFailed = false;
   /** Whether it gives its connection back by `reset`, which also ends locks. Otherwise only a commit resets the session. */
@@ -134,7 +136,9 @@ export abstract class LeaseHolder {
     const baseline = connection.mayHaveConnectQuery
       ? baselineOfProcess(readings.known, readings.usual?.settings, true)
       : undefined;
-    const terms = { baseline, clearsAll, testPooler: this.poolerTest };
+    // A caller who goes on may still work under a function's lock.
+    const endsLocks = clearsAll && this.endsWithTransaction;
+    const terms = { baseline, endsLocks, testPooler: this.poolerTest };
     const { reset, ...outcome } = await sendWithReset(connection, request, commit, terms);
     this.hasResetFailed = reset === "failed";
     if (reset === "failed") readings.noteNeeded(this.#read?.reading.opening);

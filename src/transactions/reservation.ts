@@ -103,8 +103,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   sendsTogether = false;
   /** Whether the COMMIT of a failed transaction rejects. A drop-in passes on the server's ROLLBACK, as its driver does. */
   rejectsFailedCommit: boolean;
-  /** Whether its holder releases it after one transaction, and so needs nothing that is left in the session. */
-  endsWithTransaction = false;
+  override endsWithTransaction = false;
   #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;

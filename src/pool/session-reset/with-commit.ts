@@ -28,7 +28,7 @@ export interface Reset {
   /** An expression for the settings of a pooler's server session (`baseline.ts`). `undefined`: those of the login. */
   readonly baseline: string | undefined;
   /** Whether locks and the values of sequences end too. */
-  readonly clearsAll: boolean;
+  readonly endsLocks: boolean;
   /**
    * Set if the caller goes on, behind a pooler of unknown mode: in session mode the settings are the caller's to keep. The
    * test takes a login, so it runs only if a setting that PostgreSQL lists has changed.
@@ -85,7 +85,7 @@ export async function sendWithReset(
   connection: Connection,
   { steps }: RunRequest,
   commit: Commit,
-  { baseline, clearsAll, testPooler }: Reset,
+  { baseline, endsLocks, testPooler }: Reset,
 ): Promise<ResetOutcome> {
   const earlier = steps.slice(0, -1), last = steps.at(-1) as Step; // never empty
   const isAlone = commit === "alone";
@@ -94,7 +94,7 @@ export async function sendWithReset(
     ? [extended(last), BEGIN, { ...COMMIT, text: CHAIN }]
     : [...earlier, { ...last, text: CHAIN }];
   const restored = baseline === undefined ? undefined : { settings: baseline };
-  const text = resetTo(restored, clearsAll ? LOCKS_AND_SEQUENCES : "");
+  const text = resetTo(restored, endsLocks ? LOCKS_AND_SEQUENCES : "");
   const first = testPooler && baseline ? checkBaseline(baseline) : text;
   const resetting = isAlone
     ? [IDENTITY, own(first), IDENTITY, COMMIT]
