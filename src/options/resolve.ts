@@ -114,7 +114,8 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     tenantRefusal: has.sessionSettings
       ? read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal
       : undefined,
-    columnOfKey: read(given["columnCase"], readColumnCase),
+    columnOfKey: read(given["columnCase"], readColumnCase) ??
+      endpoints.find(({ connector }) => connector.columnOfKey)?.connector.columnOfKey,
     closeTimeoutMs,
     observer,
     warnings: given.warnings,

@@ -22,7 +22,7 @@ import type { ServerView } from "../model/server-view.ts";
 import type { BoundText, TransactionTerms } from "../model/transaction.ts";
 import type { RowReceiver, Transfer } from "../model/transfer.ts";
 import type { ServerAddress } from "./server-address.ts";
-import type { IgnoredOption, ValueOptionsByName } from "./value-options.ts";
+import type { ValueOptionsByName } from "./value-options.ts";
 
 /** The commands that a failover sends to one server. Each may be sent twice. Every rejection is a `Failure`. */
 export interface Replication {
@@ -477,8 +477,8 @@ export interface Connector {
   readonly parseRows?: ((stored: StoredRows, options: DriverOptions) => Row[]) | undefined;
   /** @internal Its options that shape values. Absent: they are unknown. */
   readonly valueOptions?: (() => ValueOptionsByName) | undefined;
-  /** @internal The options that it was given, and that have no effect. */
-  readonly ignoredOptions?: readonly IgnoredOption[] | undefined;
+  /** @internal Its option `transform.column.to`, which is the default of the client's `columnCase`. */
+  readonly columnOfKey?: ((key: string) => string) | undefined;
   /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */

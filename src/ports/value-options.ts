@@ -16,15 +16,6 @@ export interface ValueOption {
 /** @internal The options by name. One that is absent is unknown, and is not compared. */
 export type ValueOptionsByName = Readonly<Record<string, ValueOption>>;
 
-/** @internal An option that is accepted, but has no effect. */
-export interface IgnoredOption {
-  readonly name: string;
-  /** What to write instead. */
-  readonly advice: string;
-  /** Whether the client's option `columnCase` does its work. */
-  readonly isLikeColumnCase?: boolean;
-}
-
 /** An option that has a single form. `undefined` is the default. */
 export function valueOption(value: unknown): ValueOption {
   return { form: value === undefined ? "default" : "value", value, effect: value };

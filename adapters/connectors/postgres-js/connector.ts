@@ -12,7 +12,7 @@ import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
 import { urlOfBinding, warnOfCache } from "../../shared/postgres/config/hyperdrive.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
-import { ignoredPartsOf, valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
+import { valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import {
   ConnectDeadline,
   withinDeadline,
@@ -31,6 +31,7 @@ import {
 } from "./instance.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
+import { columnOfKeyIn, readTransform } from "../../shared/postgres/types/transform.ts";
 import type { CustomType } from "../../shared/postgres/types/type-map.ts";
 import { MAX_PARAMS, transformOf } from "./values.ts";
 import { mayPrerender } from "../../shared/runtimes/prerender.ts";
@@ -60,7 +61,7 @@ export function connectorOver(target: PostgresJsTarget): Connector {
         target.options,
         target.url?.includes("?") ? undefined : { ...target.options.connection },
       ),
-    ignoredOptions: ignoredPartsOf(target.options.transform),
+    columnOfKey: columnOfKeyIn(target.options.transform),
     mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
@@ -132,7 +133,8 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
       allowed: "a postgres.js transform, such as postgres.camel",
     }];
   }
-  const invalid = timestampProblems(target.options.timestamp);
+  const invalid = [...timestampProblems(target.options.timestamp)];
+  readTransform(target.options.transform ?? undefined, invalid);
   if (invalid.length > 0) return invalid;
   try {
     const sql = newInstance(target);

@@ -36,7 +36,7 @@ import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-t
 import type { PostgresJsOptions } from "./instance.ts";
 import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
 import { formatOf } from "../../shared/postgres/types/stored-rows.ts";
-import type { Transform, TransformColumn } from "../../shared/postgres/types/transform.ts";
+import { readTransform, type Transform, type TransformColumn } from "../../shared/postgres/types/transform.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
@@ -57,12 +57,9 @@ interface Column extends TransformColumn {
 }
 
 /** The functions of the option `transform` that change values and rows. */
-export function transformOf(
-  { transform = {} }: PostgresJsOptions,
-): Pick<Transform, "value" | "row"> {
-  const [value, row] = [transform.value, transform.row]
-    .map((part) => typeof part === "function" ? part : part?.from);
-  return { value, row } as Pick<Transform, "value" | "row">; // each is the part of that name
+export function transformOf({ transform }: PostgresJsOptions): Pick<Transform, "value" | "row"> {
+  const { value, row } = readTransform(transform ?? undefined, []) ?? {};
+  return { value, row };
 }
 
 const ORIGINAL: unique symbol = Symbol("holdfast.original");

@@ -6,7 +6,7 @@
 
 import { connectByTwoBindings } from "./connector/two-bindings.ts";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { ignoredPartsOf, valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
+import { valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import type { ServerAddress } from "../../../src/ports/server-address.ts";
 import {
   addressOfBinding,
@@ -28,6 +28,7 @@ import { atBinding } from "../../shared/postgres/config/at-binding.ts";
 import { MAX_PARAMS } from "./connection/limits.ts";
 import { toHosts } from "../../shared/postgres/connecting/several-hosts.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
+import { columnOfKeyIn } from "../../shared/postgres/types/transform.ts";
 
 /** A connector to one PostgreSQL server. */
 export interface PostgresConnector extends Connector {
@@ -56,11 +57,19 @@ export function postgres(given: string | URL | PostgresOptions, more?: unknown):
     given instanceof URL ? given.href : given,
     typeof more === "object" ? { ...more } : undefined,
   );
-  const { target, problems } = readOptions(options);
+  return connectorOf(options, (target) => target);
+}
+
+/** As `postgres()`. With `adjust` a drop-in sets what its driver does otherwise, and the options cannot say. */
+export function connectorOf(
+  options: string | PostgresOptions,
+  adjust: (target: Target) => Target,
+): PostgresConnector {
+  const { target: resolved, problems } = readOptions(options), target = adjust(resolved);
   const logins = new Logins(), open = (): Connect => connectTo(target, logins);
   const beside = directOptions(options);
   if (beside === undefined) return connectorTo(target, problems, open);
-  const direct = postgres(beside);
+  const direct = connectorOf(beside, adjust);
   const wrong = direct.problems.filter(({ path }) => path.startsWith("url"));
   const all = [
     ...problems,
@@ -101,7 +110,7 @@ export function connectorTo(
     types: target.types,
     parseRows: (stored, options) => parseStoredRows(target, stored, options),
     valueOptions: () => valueOptionsOf(target.givenValues ?? {}, target.startup),
-    ignoredOptions: ignoredPartsOf(target.givenValues?.transform),
+    columnOfKey: columnOfKeyIn(target.givenValues?.transform),
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
     mayNeedCaller: target.mayNeedCaller ??

@@ -28,17 +28,17 @@ export function beginAuthentication(
   account: Account,
   socket: Socket,
 ): { readonly authentication: Authentication; readonly isServerKnown: boolean } {
-  const { address: { host, tls }, bindsChannel } = target;
+  const { address: { host, tls }, bindsChannel, authMethods } = target;
   const binding = bindsChannel ? certificateHash(socket) : undefined;
   const isVerified = isCertificateVerified(tls, socket);
   return {
     authentication: new Authentication(
       account,
-      bindsChannel === true ? { binding, isVerified } : { binding },
+      bindsChannel === true ? { binding, isVerified, authMethods } : { binding, authMethods },
       prefersWebCrypto ? WEB_CRYPTO : undefined,
     ),
-    // With channel binding, the server counts as verified only after the SCRAM exchange.
-    isServerKnown: binding === undefined && (tls.on ? isVerified : isLoopback(host)),
+    // With channel binding or `require_auth`, the server counts as verified only after the SCRAM exchange.
+    isServerKnown: binding === undefined && authMethods === undefined && (tls.on ? isVerified : isLoopback(host)),
   };
 }
 

@@ -93,7 +93,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     appliesSettings: connector?.appliesSettings === true,
     types: connector?.types,
     valueOptions: connector?.valueOptions,
-    ignoredOptions: connector?.ignoredOptions,
+    columnOfKey: connector?.columnOfKey,
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
     serverAddress: connector?.serverAddress,

@@ -184,6 +184,8 @@ export interface Target {
   readonly database: string | undefined;
   /** Whether `channel_binding=require` is set. `prefer`: bind if possible, and accept any login. */
   readonly bindsChannel: boolean | "prefer";
+  /** The methods of a login that `require_auth` allows. Absent: all. */
+  readonly authMethods?: readonly string[] | undefined;
   readonly prepare: boolean;
   readonly scalesToZero: boolean;
   readonly followAt: string | undefined;
@@ -359,6 +361,7 @@ function targetOf(
     password: options.password ?? url.password,
     credentials: options.credentials,
     bindsChannel: url.bindsChannel === true,
+    authMethods: url.authMethods,
     prepare: options.prepare ?? url.prepare ?? true,
     scalesToZero: options.scalesToZero ?? isKnownToScaleToZero(hosts.host ?? ""),
     followAt: options.followAt ?? (isFollowed ? hostPort : undefined),

@@ -8,6 +8,7 @@ import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { describeMisspelt, meaningOf, readConnectionString } from "./connection-string.ts";
 import type { Conninfo } from "./conninfo.ts";
 import type { EnvironmentDefault } from "./environment.ts";
+import { readRequireAuth } from "./require-auth.ts";
 import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
 import { quoteName } from "../../../../src/model/values/spelling.ts";
 
@@ -31,6 +32,7 @@ export interface UrlParts extends TlsParts, Partial<Record<typeof TEXTS[number],
   applicationName?: string;
   keepAliveMs?: number;
   prepare?: false;
+  authMethods?: readonly string[];
   sessionType?: SessionType | undefined;
   /** Server settings to send at login. */
   settings?: Record<string, string>;
@@ -109,6 +111,8 @@ function readParameter(
     case "service":
       return refuse(name, "a file", "settings in the URL or in options");
     case "require_auth":
+      parts.authMethods = readRequireAuth(value, refuse);
+      return;
     case "requirepeer":
     case "requiressl":
       return refuse(

@@ -5,7 +5,6 @@
  */
 
 import {
-  type IgnoredOption,
   type ValueOption,
   valueOption,
   type ValueOptionsByName,
@@ -13,7 +12,6 @@ import {
 import {
   caseOf,
   readTransform,
-  type TransformFunctions,
   type TransformOption,
 } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
@@ -74,31 +72,4 @@ function settingOptions(startup: object): ValueOptionsByName {
   return Object.fromEntries(
     known.map((name) => [`connection.${name}`, valueOption(settings.get(name))]),
   );
-}
-
-/** The parts of a transform of postgres.js that apply to statements. holdfast builds those without its connector. */
-export function ignoredPartsOf(transform: unknown): readonly IgnoredOption[] {
-  // `postgres.fromCamel` is a function that has the parts as members.
-  if (Object(transform) !== transform) return [];
-  const parts = transform as TransformFunctions;
-  const ignored: IgnoredOption[] = [];
-  if (parts.undefined !== undefined) {
-    ignored.push({
-      name: "transform.undefined",
-      advice: "Remove it, and write value ?? null to store NULL: sql.update leaves the column of " +
-        "an undefined value as it is, sql.insert writes its default, and an undefined parameter is refused",
-    });
-  }
-  // `postgres.camel` and `postgres.toCamel` have it too, and are often meant for results alone. A key that is not
-  // converted then fails its statement, with the same advice.
-  const hasTo = Reflect.get(Object(parts.column), "to") !== undefined;
-  if (hasTo && caseOf(readTransform(parts, [])) === undefined) {
-    ignored.push({
-      name: "transform.column.to",
-      advice: "To convert the keys of sql.insert and sql.update, " +
-        'use connect(url, { columnCase: "snake" }), or give columnCase that function',
-      isLikeColumnCase: true,
-    });
-  }
-  return ignored;
 }

@@ -13,6 +13,13 @@ import { Scram, type ScramCrypto } from "./scram.ts";
 import { CLEAR_TEXT, MD5, OK, SASL, SASL_CONTINUE, SASL_FINAL } from "./codes.ts";
 
 const UNSUPPORTED: Readonly<Record<number, string>> = { 2: "Kerberos", 7: "GSSAPI", 9: "SSPI" };
+/** The names in `require_auth`, by the server's first request. */
+const METHODS: Readonly<Record<number, string>> = {
+  [OK]: "none",
+  [CLEAR_TEXT]: "password",
+  [MD5]: "md5",
+  [SASL]: "scram-sha-256",
+};
 
 /** On Node the global `crypto` is a second module, whose loading would add 5 % to the time to the first row. */
 const NODE_CRYPTO: ScramCrypto = {
@@ -30,12 +37,14 @@ export interface Account {
   readonly database: string;
 }
 
-/** The TLS state that channel binding depends on. */
+/** The TLS state that channel binding depends on, and what the login has to be like. */
 export interface Channel {
   /** The hash of the server's certificate, if the runtime exposes it. */
   readonly binding: Buffer | undefined;
   /** TLS has verified the certificate and its name. Absent if binding is not required. */
   readonly isVerified?: boolean;
+  /** The methods that `require_auth` allows. Absent: all. */
+  readonly authMethods?: readonly string[] | undefined;
 }
 
 /** The authentication of one connection. */
@@ -83,6 +92,10 @@ export class Authentication {
     const { user, password } = this.#account;
     if (this.#scram) {
       return this.#continueScram(this.#scram, type, data.toString(), out);
+    }
+    const method = type === OK && this.step === "replied" ? undefined : METHODS[type];
+    if (method !== undefined && this.#channel?.authMethods?.includes(method) === false) {
+      throw forbidden(method);
     }
     if (this.#channel?.isVerified !== undefined && (type === CLEAR_TEXT || type === MD5)) {
       throw unbound();
@@ -152,6 +165,14 @@ function unsupported(method: string): Error {
   return connectFailure(
     "AUTH_TYPE_NOT_IMPLEMENTED",
     `The server asks for a login by ${method}. Supported in pg_hba.conf: scram-sha-256, md5, password, cert`,
+  );
+}
+
+function forbidden(method: string): Error {
+  return connectFailure(
+    "AUTH_TYPE_NOT_IMPLEMENTED",
+    `The server's method of login is "${method}", which require_auth does not allow, so no password was sent. ` +
+      "Check the address, and the method in pg_hba.conf",
   );
 }
 

@@ -28,7 +28,7 @@ export type TransformPart<F> = F | { readonly from?: F | undefined } | undefined
 // oxlint-disable typescript/no-explicit-any -- as in postgres.js, users declare the types
 /** The functions of a transform. */
 export interface TransformFunctions {
-  /** Maps the column names of results. postgres.js's `to` is ignored: the client's `columnCase` converts keys. */
+  /** Maps the column names of results. `to` maps the keys of `sql.insert` and `sql.update`, unless the client has `columnCase`. */
   readonly column?:
     | TransformPart<(name: string) => string>
     | { readonly to?: ((name: string) => string) | undefined };
@@ -36,8 +36,10 @@ export interface TransformFunctions {
   readonly value?: TransformPart<(value: any, column: TransformColumn) => any>;
   /** Maps each row, unless rows are arrays. */
   readonly row?: TransformPart<(row: Record<string, any>) => any>;
-  /** Accepted for compatibility with postgres.js, but ignored, with a warning. Write `value ?? null` for NULL. */
+  /** What stands for an undefined value in `holdfast/compat/postgres`. A connector refuses it: write `value ?? null`. */
   readonly undefined?: any;
+  /** `false`: `postgres.camel` and its relatives leave the keys in JSON values as they are, as in postgres.js 4. */
+  readonly json?: false | undefined;
 }
 // oxlint-enable typescript/no-explicit-any
 
@@ -74,11 +76,14 @@ export function readTransform(
       return refuse("", "an unknown value", `one of ${[...CASES.keys()].join(", ")}`);
     }
     const value: Transform["value"] = (one, { type }) => isJson(type) ? withKeys(one, column) : one;
-    return { column, value, row: undefined };
+    return { column, value: Object.assign(value, { keys: true }), row: undefined };
   }
+  const { undefined: fallback, json, ...parts }: Row = { ...given };
+  // To apply it would store NULL where `sql.update` leaves a column as it is.
+  if (fallback !== undefined) refuse(".undefined", "one", WITHOUT_UNDEFINED);
   const found: Record<string, unknown> = {};
-  for (const [name, part] of Object.entries<unknown>({ ...given })) {
-    if (part === undefined || part === null || name === "undefined") continue;
+  for (const [name, part] of Object.entries(parts)) {
+    if (part === undefined || part === null) continue;
     const { from, to } = typeof part === "object" ? part as Row : { from: part, to: undefined };
     if (!/^(?:column|value|row)$/.test(name)) {
       refuse(`.${name}`, "an unknown option", "column, value or row");
@@ -86,10 +91,30 @@ export function readTransform(
       refuse(`.${name}`, `a ${typeof from}`, "a function, or { from: function }");
     } else if (to !== undefined && name !== "column") {
       refuse(`.${name}.to`, "one", "no value. Use the types option");
+    } else if (to !== undefined && typeof to !== "function") {
+      refuse(".column.to", `a ${typeof to}`, "a function");
     } else found[name] = from;
+  }
+  // postgres.js 4 marks its functions that rename the keys in JSON with `keys`.
+  const renamesKeys = Reflect.get(Object(found["value"]), "keys") === true;
+  if (json === false && renamesKeys) found["value"] = undefined;
+  else if (json !== undefined && (json !== false || found["value"])) {
+    refuse(".json", "one", WITHOUT_JSON);
   }
   // The cast is safe: the loop has checked that each value is a function or `undefined`.
   return found as unknown as Transform;
+}
+
+const WITHOUT_UNDEFINED =
+  "no value. Remove it, and write value ?? null to store NULL: sql.update leaves the column of " +
+  "an undefined value as it is, sql.insert writes its default, and an undefined parameter is refused";
+const WITHOUT_JSON =
+  "no value. Rename the keys of a JSON parameter yourself. For results that keep their keys, leave transform.value out";
+
+/** The function `column.to` of a transform. `postgres.fromCamel` is a function that has the parts as members. */
+export function columnOfKeyIn(transform: unknown): ((key: string) => string) | undefined {
+  const to: unknown = Reflect.get(Object(Reflect.get(Object(transform), "column")), "to");
+  return typeof to === "function" ? to as (key: string) => string : undefined;
 }
 
 /** The case to which the functions convert, as those of `postgres.camel` do. One name is taken as a sample. */
