@@ -11,6 +11,7 @@ import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
 import { urlOfBinding, warnOfCache } from "../../shared/postgres/config/hyperdrive.ts";
+import { foreignOptions } from "../../shared/postgres/config/postgres-js-options.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
 import { valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import {
@@ -29,6 +30,7 @@ import {
   POOL_OPTIONS,
   type PostgresJsTarget,
 } from "./instance.ts";
+import { withProtection } from "./protection.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
 import { columnOfKeyIn, readTransform } from "../../shared/postgres/types/transform.ts";
@@ -38,8 +40,9 @@ import { mayPrerender } from "../../shared/runtimes/prerender.ts";
 import { pause } from "../../shared/web/wait.ts";
 
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
-export function connectorOver(target: PostgresJsTarget): Connector {
-  const problems = problemsOf(target);
+export function connectorOver(given: PostgresJsTarget): Connector {
+  const problems = [...problemsOf(given)];
+  const target = problems.length > 0 ? given : withProtection(given, problems);
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -59,14 +62,14 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     valueOptions: () =>
       valueOptionsOf(
         target.options,
-        target.url?.includes("?") ? undefined : { ...target.options.connection },
+        given.url?.includes("?") ? undefined : { ...target.options.connection },
       ),
     columnOfKey: columnOfKeyIn(target.options.transform),
     mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
     serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),
-    renew: () => connectorOver(target),
+    renew: () => connectorOver(given),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };
 }
@@ -135,6 +138,8 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
   }
   const invalid = [...timestampProblems(target.options.timestamp)];
   readTransform(target.options.transform ?? undefined, invalid);
+  // `postgresJs()` has read a `connectionString`.
+  invalid.push(...foreignOptions(options, true));
   if (invalid.length > 0) return invalid;
   try {
     const sql = newInstance(target);

@@ -44,12 +44,16 @@ export interface PostgresJsTarget {
   readonly binding?: HyperdriveBinding;
 }
 
+/** postgres.js does not export its version. `batch` came with 4. */
+export function isVersion3(driver: typeof postgres): boolean {
+  return !("batch" in driver({ max: 1 }));
+}
+
 /** Creates an instance, which connects at its first query. Throws if postgres.js rejects the URL or the options. */
 export function newInstance(
   { driver, url, options }: PostgresJsTarget,
   overrides: object = {},
 ): postgres.Sql {
-  const isVersion3 = !("batch" in driver({ max: 1 }));
   const all = {
     ...options,
     ...overrides,
@@ -61,7 +65,7 @@ export function newInstance(
     idle_timeout: 1,
     // postgres.js 3 must not fetch type information: losing the connection during that query causes an unhandled
     // rejection. postgres.js 4 must fetch it at login: a lazy fetch would open a second connection.
-    ...isVersion3 ? { fetch_types: false } : { eager_types: true },
+    ...isVersion3(driver) ? { fetch_types: false } : { eager_types: true },
   };
   return url === undefined ? driver(all) : driver(url, all);
 }

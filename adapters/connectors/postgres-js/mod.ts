@@ -26,7 +26,8 @@ export type { PostgresJsOptions };
  * The usual way is `connect(url)`, with holdfast's own driver. Use `postgresJs` if you need a feature of the package
  * `postgres` (version 3 or 4), such as its `socket` option.
  *
- * Options and defaults are those of postgres.js: **without `ssl` nothing is encrypted**. Its pool options (`max`,
+ * Options and defaults are those of postgres.js: **without `ssl`, `sslmode` or `PGSSLMODE` nothing is encrypted**.
+ * libpq's certificate files and `PGOPTIONS` apply with both versions. Its pool options (`max`,
  * `idle_timeout` and others) are refused, and results have holdfast's types (docs/reference/types.md). Its limits are:
  *
  * - Nothing is pipelined. Parameters cost a second round trip without `prepare: true`, which your pooler must
@@ -38,6 +39,7 @@ export type { PostgresJsOptions };
  * - It has no option `fresh` for a second Hyperdrive binding.
  * - With version 3, arrays of your own types are strings. `fetch_types`, or `target_session_attrs` with a single
  *   host, can crash the process.
+ * - With version 3, `require_auth` and `query_timeout` are refused, and `channel_binding=require` means `verify-full`.
  * - With version 4, an invalid parameter fails the open transaction.
  *
  * @example
@@ -63,7 +65,12 @@ export function postgresJs(
   const { connectionString, ...others }: PostgresJsOptions & Partial<HyperdriveBinding> = {
     ...url as object,
   };
+  const isObject = typeof url === "object" && url !== null;
   return typeof connectionString === "string"
     ? postgresJs(connectionString, { ...options, ...others })
-    : connectorOver({ driver: postgres, url: undefined, options: url });
+    : connectorOver({
+      driver: postgres,
+      url: undefined,
+      options: isObject ? { ...options, ...url } : url,
+    });
 }

@@ -36,7 +36,11 @@ import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-t
 import type { PostgresJsOptions } from "./instance.ts";
 import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
 import { formatOf } from "../../shared/postgres/types/stored-rows.ts";
-import { readTransform, type Transform, type TransformColumn } from "../../shared/postgres/types/transform.ts";
+import {
+  readTransform,
+  type Transform,
+  type TransformColumn,
+} from "../../shared/postgres/types/transform.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */

@@ -57,19 +57,19 @@ export function postgres(given: string | URL | PostgresOptions, more?: unknown):
     given instanceof URL ? given.href : given,
     typeof more === "object" ? { ...more } : undefined,
   );
-  return connectorOf(options, (target) => target);
+  const beside = directOptions(options);
+  return connectorOf(options, (target) => target, beside && postgres(beside));
 }
 
 /** As `postgres()`. With `adjust` a drop-in sets what its driver does otherwise, and the options cannot say. */
 export function connectorOf(
   options: string | PostgresOptions,
   adjust: (target: Target) => Target,
+  direct: PostgresConnector | undefined,
 ): PostgresConnector {
   const { target: resolved, problems } = readOptions(options), target = adjust(resolved);
   const logins = new Logins(), open = (): Connect => connectTo(target, logins);
-  const beside = directOptions(options);
-  if (beside === undefined) return connectorTo(target, problems, open);
-  const direct = connectorOf(beside, adjust);
+  if (direct === undefined) return connectorTo(target, problems, open);
   const wrong = direct.problems.filter(({ path }) => path.startsWith("url"));
   const all = [
     ...problems,

@@ -39,8 +39,8 @@ function watchWarnings(): string[] {
 /** An endpoint with the connector's options, whose connections are scripted. */
 function endpointOf(connector: Connector, index: number) {
   const fake = scripted({ dialect: connector.dialect, role: index === 0 ? "primary" : "replica" });
-  const { valueOptions, ignoredOptions } = connector;
-  return { id: `e${index}`, connector: Object.assign(fake, { valueOptions, ignoredOptions }) };
+  const { valueOptions } = connector;
+  return { id: `e${index}`, connector: Object.assign(fake, { valueOptions }) };
 }
 
 async function warningsOf(connectors: Connector[], options: Partial<HoldfastOptions> = {}) {
@@ -257,33 +257,5 @@ describe("endpoints that differ in a value option", () => {
     expect(lines).toEqual([
       expect.stringContaining('"e0" and "e2" differ in the option timestamp'),
     ]);
-  });
-});
-
-describe("parts of postgres.js's transform that have no effect", () => {
-  const transform = { undefined: null };
-
-  test.each(Object.entries({
-    postgres: () => own({ transform }),
-    postgresJs: () => postgresJs(URL, { transform }),
-  }))("%s: transform.undefined gets one warning for each client", async (_, connector) => {
-    const connectors = [connector(), connector()];
-    const warning = expect.stringMatching(/transform\.undefined has no effect.*\?\? null/);
-    expect(await warningsOf(connectors)).toEqual([warning]);
-    expect(await warningsOf(connectors)).toEqual([warning]);
-    expect(await warningsOf(connectors, { warnings: false })).toEqual([]);
-  });
-
-  test("transform.column.to gets one, unless columnCase does its work", async () => {
-    const connectors = [own({ transform: { column: { to: String } } })];
-    expect(await warningsOf([postgresJs(URL, { transform: postgresPackage.fromCamel })]))
-      .toHaveLength(1);
-    expect(await warningsOf(connectors)).toEqual([expect.stringMatching(/column\.to.*columnCase/)]);
-    expect(await warningsOf(connectors, { columnCase: "snake" })).toEqual([]);
-  });
-
-  test("postgres.js's default and its postgres.camel get none", async () => {
-    expect(await warningsOf([own({ transform: postgresPackage.camel })])).toEqual([]);
-    expect(await warningsOf([own({ transform: { undefined } })])).toEqual([]);
   });
 });

@@ -38,7 +38,8 @@ export function beginAuthentication(
       prefersWebCrypto ? WEB_CRYPTO : undefined,
     ),
     // With channel binding or `require_auth`, the server counts as verified only after the SCRAM exchange.
-    isServerKnown: binding === undefined && authMethods === undefined && (tls.on ? isVerified : isLoopback(host)),
+    isServerKnown: binding === undefined && authMethods === undefined &&
+      (tls.on ? isVerified : isLoopback(host)),
   };
 }
 

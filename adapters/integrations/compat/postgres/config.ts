@@ -12,22 +12,26 @@ import {
   type PoolOptions,
   type Session,
 } from "../../../../mod.ts";
-import { quietly } from "../../../../src/model/quietly.ts";
 import { readConnectionString } from "../../../shared/postgres/config/connection-string.ts";
-import { accountOf, readVariable } from "../../../shared/postgres/config/environment.ts";
-import {
-  isHyperdriveHost,
-  withEscapedPassword,
-} from "../../../shared/postgres/config/hyperdrive.ts";
-import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
+import { readVariable } from "../../../shared/postgres/config/environment.ts";
+import { withEscapedPassword } from "../../../shared/postgres/config/hyperdrive.ts";
+import { foreignOptions } from "../../../shared/postgres/config/postgres-js-options.ts";
 import { readTransform, type Transform } from "../../../shared/postgres/types/transform.ts";
-import { sessionOf, toMs } from "../../../shared/query-builders/session.ts";
+import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { type Converters, convertersOf } from "./converters.ts";
+import { readDirectServer, readServer, secondsToMs, type Server } from "./server.ts";
 import type { CustomTypes, Options, ParsedOptions, PostgresType } from "./types.ts";
+
+export interface Limit {
+  readonly timeoutMs?: number;
+}
 
 /** The arguments of `connect()`. */
 export interface ClientConfig {
-  readonly server: PostgresOptions & { readonly url: string };
+  readonly server: Server;
+  readonly direct: Server | undefined;
+  /** The option `query_timeout`, in the form of a statement's options. */
+  readonly limit: Limit;
   readonly pool: PoolOptions;
   readonly connectMs: number;
   readonly buffer: BufferOptions | undefined;
@@ -37,6 +41,7 @@ export interface Config extends Transform, Converters {
   /** The application's client, or how to make one. */
   readonly target: Holdfast | Session | ClientConfig;
   readonly options: Omit<Options, "host" | "port">;
+  readonly limit: Limit;
   /** Converts the names that `sql(…)` is given. */
   readonly toColumn: (name: string) => string;
   /** The types that the application converts itself, by their OIDs. */
@@ -54,13 +59,14 @@ const DEFAULTS = {
   prepare: true,
   fetch_types: true,
   debug: false,
-  ssl: false,
-  sslnegotiation: null,
+  query_timeout: 0,
+  queue_timeout: 0,
   target_session_attrs: null,
 };
 
 const LEFT_OUT: Readonly<Record<string, string>> = {
   socket: 'Give a host and a port, or use the Pool of "holdfast/pg" with its option stream',
+  open: "Give a host and a port",
   onclose: 'Pass a holdfast client, and use db.on("connection", listener)',
   onnotify: "Use sql.listen()",
   onparameter: "Use select current_setting(…)",
@@ -70,26 +76,45 @@ export function readConfig(url: string | undefined, given: Options): Config {
   const problems: OptionProblem[] = Object.entries(LEFT_OUT)
     .filter(([name]) => Reflect.get(given, name) !== undefined)
     .map(([path, advice]) => ({ path, value: "one", allowed: `no value. ${advice}` }));
-  const parts = new Map(
-    url ? readConnectionString(withEscapedPassword(url), "a URL", problems) : [],
-  );
-  const options = {
-    ...given,
-    ...settingsOf(given, parts),
-    ...addressOf(given, parts),
-    ...loginOf(given, parts),
-  };
-  // What remains of the URL is for the connector: settings of the server, and certificates.
-  for (const name of [...Object.keys(DEFAULTS), "sslmode", "user", "password", "dbname"]) {
-    parts.delete(name);
-  }
+  const read = (text: string | undefined, into: OptionProblem[]) =>
+    new Map(text ? readConnectionString(withEscapedPassword(text), "a URL", into) : []);
+  const parts = read(url, problems);
+  const hasAddress = Boolean(url || given.host || given.hostname || given.path);
+  problems.push(...foreignOptions(given, hasAddress), ...valueProblems(given, parts));
+  const merged = { ...given, ...settingsOf(given, parts) };
+  for (const name of Object.keys(DEFAULTS)) parts.delete(name);
+  const server = readServer(merged, parts, problems), options = { ...merged, ...server.shown };
+  const ofDirect: OptionProblem[] = [], timeoutMs = secondsToMs(options.query_timeout);
   const target = {
-    server: serverOf(options, parts),
+    server,
+    direct: given.directUrl
+      ? readDirectServer(merged, read(given.directUrl, ofDirect), server, ofDirect)
+      : undefined,
+    limit: timeoutMs > 0 ? { timeoutMs } : {},
     pool: poolOf(options),
     connectMs: secondsToMs(Number(options.connect_timeout) || Infinity),
     buffer: options.buffer,
   };
+  problems.push(
+    ...ofDirect.map((one) => ({ ...one, path: one.path.replace(/^url/, "directUrl") })),
+  );
   return configOf(target, options, problems);
+}
+
+/** The options of postgres.js 4 that would give other values than those of version 3. */
+function valueProblems(given: Options, parts: ReadonlyMap<string, string>): OptionProblem[] {
+  const problems = Object.entries(given.types ?? {})
+    .filter(([, { to, from }]) => [to, from].flat().some((type) => /\D/.test(String(type ?? ""))))
+    .map(([name]) => ({
+      path: `types.${name}`,
+      value: "a type's name",
+      allowed: "its OID, from select 'name'::regtype::oid",
+    }));
+  if (String(given.infer ?? parts.get("infer") ?? readVariable("PGINFER")) === "false") {
+    const allowed = 'true. For times in UTC, set timestamp: "utc"';
+    problems.push({ path: "infer", value: "false", allowed });
+  }
+  return problems;
 }
 
 /** The options that shape a client are the client's own. */
@@ -127,7 +152,7 @@ function configOf(
   problems: OptionProblem[],
 ): Config {
   const { transform, types } = options;
-  const { column, value, row } = readTransform(transform ?? undefined, problems) ?? {};
+  const { column, value, row } = readTransform(withoutUndefined(transform), problems) ?? {};
   if (problems.length > 0) throw new OptionError(problems);
   const customTypes = new Map(
     Object.values(types ?? {}).flatMap((one) =>
@@ -143,10 +168,16 @@ function configOf(
     column,
     value,
     row,
+    limit: "server" in target ? target.limit : {},
     toColumn,
     customTypes,
     ...convertersOf(options, customTypes),
   };
+}
+
+/** The tag applies `transform.undefined` itself, to each statement's values. */
+function withoutUndefined(transform: Options["transform"]): Options["transform"] {
+  return typeof transform === "string" ? transform : { ...transform, undefined };
 }
 
 function settingsOf(
@@ -154,95 +185,16 @@ function settingsOf(
   parts: ReadonlyMap<string, string>,
 ): Pick<ParsedOptions, "max"> {
   const aliases = { idle_timeout: given.timeout, prepare: given.no_prepare ? false : undefined };
-  const sslmode = parts.get("sslrootcert") === "system" ? "verify-full" : parts.get("sslmode");
   const all: Record<string, unknown> = {};
   for (const [name, usual] of Object.entries(DEFAULTS)) {
     const variable = name === "target_session_attrs"
       ? "PGTARGETSESSIONATTRS"
       : `PG${name.toUpperCase()}`;
-    const text = name === "ssl" && sslmode || parts.get(name) || readVariable(variable) || usual;
+    const text = parts.get(name) || readVariable(variable) || usual;
     const own: unknown = Reflect.get(aliases, name) ?? Reflect.get(given, name);
     all[name] = own !== undefined ? own : text !== "false" && text !== "disable" && text;
   }
   return { ...all, max: Math.floor(Number(all["max"])) };
-}
-
-function addressOf(
-  given: Options,
-  parts: ReadonlyMap<string, string>,
-): Pick<ParsedOptions, "host" | "port"> {
-  const [, folder, socketPort] = /^(.*)\/\.s\.PGSQL\.(\d+)$/.exec(given.path ?? "") ?? [];
-  const hosts = folder || given.path || given.hostname || given.host || parts.get("host") ||
-    readVariable("PGHOST");
-  const ports = String(socketPort || given.port || parts.get("port") || "").split(",");
-  const all = String(hosts || "localhost").split(",").map((one, at) => {
-    const [, host = one, own] = /^([^:]+):(\d+)$/.exec(one) ?? [];
-    return { host, port: Number(own || (ports[at] ?? ports[0]) || readVariable("PGPORT") || 5432) };
-  });
-  return { host: all.map(({ host }) => host), port: all.map(({ port }) => port) };
-}
-
-function loginOf(
-  given: Options,
-  parts: ReadonlyMap<string, string>,
-): Pick<ParsedOptions, "user" | "pass" | "database"> {
-  const user = given.user || given.username || parts.get("user") || "";
-  const database = given.database || given.db || parts.get("dbname") || "";
-  // Without a valid user, the first login fails and says why.
-  const account = quietly(() => accountOf({ user, password: undefined }, database)) ??
-    { user, database, password: "" };
-  const pass = given.pass || given.password || parts.get("password") || account.password;
-  return { user: account.user, database: account.database, pass };
-}
-
-function serverOf(options: ParsedOptions, parts: Map<string, string>): ClientConfig["server"] {
-  const {
-    host,
-    port,
-    user,
-    pass: password = "",
-    database,
-    types = {},
-    target_session_attrs: wanted,
-  } = options;
-  parts.set("host", host.join()).set("port", port.join());
-  if (wanted) parts.set("target_session_attrs", wanted);
-  const settings = {
-    application_name: readVariable("PGAPPNAME") || "postgres.js",
-    ...options.connection,
-  };
-  return {
-    url: `postgres://?${new URLSearchParams([...parts]).toString()}`,
-    user,
-    password,
-    database,
-    types,
-    tls: tlsOf(options.ssl),
-    tlsNegotiation: options.sslnegotiation || "postgres",
-    prepare: Boolean(options.prepare),
-    keepAliveMs: secondsToMs(options.keep_alive),
-    connection: Object.fromEntries(
-      Object.entries(settings).filter(([name, value]) => value && !parts.has(name)),
-    ),
-    onNotice: options.onnotice as PostgresOptions["onNotice"] || logNotice,
-    // Two options of holdfast, which its warnings and errors name.
-    ...options.timestamp && { timestamp: options.timestamp },
-    ...options.directUrl && { directUrl: options.directUrl },
-    // postgres.js does nothing to bypass Hyperdrive's cache.
-    ...host.some(isHyperdriveHost) && { cached: false },
-  };
-}
-
-function logNotice(notice: object): void {
-  // oxlint-disable-next-line no-console -- as postgres.js does
-  console.log(notice);
-}
-
-/** postgres.js verifies the certificate for every word that it does not know, `verify-ca` too. */
-function tlsOf(ssl: unknown): NonNullable<PostgresOptions["tls"]> {
-  if (!ssl) return "disable";
-  if (typeof ssl === "object" || ssl === "prefer") return ssl;
-  return ssl === "require" || ssl === "allow" ? "require" : "verify-full";
 }
 
 function poolOf(options: ParsedOptions): PoolOptions {
@@ -253,9 +205,7 @@ function poolOf(options: ParsedOptions): PoolOptions {
     idleTimeoutMs: secondsToMs(options.idle_timeout),
     maxLifetimeMs: secondsToMs(options.max_lifetime),
     allowExitOnIdle: true,
+    ...Number(options.queue_timeout) > 0 &&
+      { acquireTimeoutMs: secondsToMs(options.queue_timeout) },
   };
-}
-
-export function secondsToMs(seconds: unknown): number {
-  return toMs(Number(seconds) * 1000);
 }

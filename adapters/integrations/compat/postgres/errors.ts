@@ -61,6 +61,16 @@ export function toPostgresError(error: unknown): unknown {
   return new PostgresError(Object.fromEntries(fields), { cause: error });
 }
 
+/** As `toPostgresError`, for a statement that may have run out of `query_timeout`. */
+export function toStatementError(error: unknown, timeoutMs: number | undefined): unknown {
+  const isLate = timeoutMs !== undefined && isHoldfastError(error) && !error.sqlState &&
+    (error.code === "DEADLINE" || error.kind === "timeout") && error.networkCode === undefined;
+  if (!isLate) return toPostgresError(error);
+  const message = `The statement did not end within query_timeout (${timeoutMs / 1000} s)`;
+  const code = "QUERY_TIMEOUT";
+  return Object.assign(new Error(`${code}: ${message}`, { cause: error }), { code });
+}
+
 /** The options of `connect()` that `postgres()` has under other names. */
 const OPTION_NAMES: Readonly<Record<string, string>> = {
   "pool.max": "max",
@@ -68,7 +78,9 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
   "execution.timeout.connectionMs": "connect_timeout",
   "keepAliveMs": "keep_alive",
   "onNotice": "onnotice",
-  "tlsNegotiation": "sslnegotiation",
+  "url?sslnegotiation": "sslnegotiation",
+  "url?channel_binding": "channel_binding",
+  "url?require_auth": "require_auth",
   "url?target_session_attrs": "target_session_attrs",
 };
 

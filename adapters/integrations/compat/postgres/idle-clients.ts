@@ -8,13 +8,14 @@
  */
 
 import type { Holdfast } from "../../../../mod.ts";
-import { connect, postgres } from "../../../connectors/postgres/mod.ts";
+import { connect } from "../../../connectors/postgres/mod.ts";
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import type { ClientConfig } from "./config.ts";
 import { withOwnPaths } from "./errors.ts";
+import { connectorFor } from "./server.ts";
 
 /** The most idle clients of configurations that differ at most in their functions (our choice). */
 const MAX_IDLE = 8;
@@ -60,7 +61,7 @@ export class Clients {
   constructor(config: ClientConfig) {
     this.#config = config;
     this.#key = configKey(config);
-    this.address = knownAddress(config.server.url);
+    this.address = knownAddress(config.server.options.url);
     // A function that is written into the call, as `onnotice: () => {}`, is another one in each request.
     const withoutFunctions = this.#key.replace(/#\d+/g, "");
     const [oldest] = idleByConfig.values();
@@ -104,11 +105,11 @@ export class Clients {
   }
 
   #connect(): Holdfast {
-    const { server, pool, connectMs, buffer } = this.#config;
-    const connector = Object.assign(postgres(server), {
+    const { server, direct, pool, connectMs, buffer } = this.#config;
+    const connector = Object.assign(connectorFor(server, direct), {
       knownAddress: this.address,
       maxConnectWaitMs: connectMs,
-      opensAtOnce: !mayBlockLogins(server.url),
+      opensAtOnce: !mayBlockLogins(server.options.url),
     });
     const execution = { timeout: { connectionMs: connectMs } };
     try {

@@ -18,13 +18,14 @@ import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts
 import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
 import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
-import { type Config, secondsToMs } from "./config.ts";
+import type { Config } from "./config.ts";
 import { refusal } from "./errors.ts";
 import { Clients, closePools, poolsOf } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
 import { PoolStats } from "./pool-stats.ts";
-import type { Place } from "./query.ts";
+import type { Place, Sent } from "./query.ts";
 import type { Runner } from "./send.ts";
+import { secondsToMs } from "./server.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 /** For the kinds of state to which `sql.begin()` is no answer. */
@@ -71,32 +72,34 @@ export class Instance implements Place {
     else this.handle = target;
   }
 
-  run<T>(text: string, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T> {
+  run<T>(sent: Sent, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T> {
     return this.withSession((session) => {
-      const plan = session["~planOf"](text), one = this.#oneConnection();
+      const plan = session["~planOf"](sent.text), one = this.#oneConnection();
       if (!one && controlsTransaction(plan)) throw refusal("UNSAFE_TRANSACTION", USE_SESSION);
       if (!one) refuseSessionUse(plan, ADVICE[plan.left?.state ?? ""] ?? USE_SESSION);
       this.#note(plan);
-      if (one) return one.run(session, plan, (on) => work(on, plan));
+      if (one) return one.run(session, { plan, values: sent.values }, (on) => work(on, plan));
       // Only a reserved connection returns each result of a script.
       if (plan.classification.statements <= 1) return work(session, plan);
-      return this.#onReserved(session, (on) => this.placeOn(on).run(text, work));
+      return this.#onReserved(session, (on) => this.placeOn(on).run(sent, work));
     }, caller as Session | undefined); // it was made on `handle`
   }
 
   /** The place of the statements of one of its transactions or reserved connections. */
   placeOn(on: Transaction | ReservedConnection): Place {
     const host = on["~transferHost"];
-    // On the application's client, a statement may have a session's timeout and a trace.
-    if (host.kind === "reserved" && !this.handle) host.owner.sendsTogether = true;
-    const run: Place["run"] = (text, work) => {
+    // A statement may have `query_timeout`, and on the application's client a session's timeout and a trace.
+    const hasOwnLimits = this.handle !== undefined || this.config.limit.timeoutMs !== undefined;
+    if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
+    const run: Place["run"] = ({ text, values }, work) => {
       const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
       this.#note(plan);
-      this.#oneConnection()?.noteStatement(plan);
       if (plan.classification.leavesState) this.#withState.add(on);
-      return plan.control && "savepoint" in on
-        ? work(on, plan).catch(adviseOneSession)
-        : work(on, plan);
+      if ("savepoint" in on) {
+        return plan.control ? work(on, plan).catch(adviseOneSession) : work(on, plan);
+      }
+      const send = () => work(on, plan);
+      return this.#oneConnection()?.track(on, { plan, values }, send) ?? send();
     };
     return { config: this.config, handle: this.handle && on, run };
   }
@@ -218,7 +221,9 @@ export class Instance implements Place {
     const { max, idle_timeout: idle, max_lifetime: lifetime } = this.config.options;
     if (max !== 1 || !this.#db) return undefined;
     const pools = poolsOf(this.#db);
-    if (!sessions.has(pools)) sessions.set(pools, new OneConnection(secondsToMs(idle || lifetime)));
+    if (!sessions.has(pools)) {
+      sessions.set(pools, new OneConnection(secondsToMs(idle || lifetime), this.config.limit));
+    }
     return sessions.get(pools);
   }
 

@@ -1,14 +1,17 @@
 /**
  * With `max: 1`, programs rely on having one session: statements run in their order, and `set`, a lock, a temporary table
  * or a `begin` holds for those that follow. Until a statement needs that, they are usual calls, which are retried.
+ * No statement runs on a later connection that lacks any of it.
  *
  * @module
  */
 
-import { type ReservedConnection, type Session, UsageError } from "../../../../mod.ts";
+import { ClosedError, type ReservedConnection, type Session, UsageError } from "../../../../mod.ts";
 import { isPureRead } from "../../../../src/statement/classify.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
+import type { Statement } from "./session-changes.ts";
+import type { Ask } from "./session-queries.ts";
 import { SessionState } from "./session-state.ts";
 
 export async function reserveOn(session: Session): Promise<ReservedConnection> {
@@ -25,33 +28,44 @@ export function releaseWithoutReset(connection: ReservedConnection): void {
   void connection.release();
 }
 
+const LOST_TRANSACTION =
+  "The connection was lost in a transaction, and the statement was not sent, because it would run outside it. " +
+  "Send rollback, and start the transaction again";
+const LOST_STATE =
+  "The one connection of max: 1 was lost with a lock, a temporary table or other state that cannot be made again, " +
+  "so the statement was not sent. Release that lock or take it again, create that table again, " +
+  "or start a new session with sql`discard all`";
+
 export class OneConnection {
-  /** How long an unused session is kept; 0: until its client is closed. */
+  /** How long an unused connection is kept; 0: until its client is closed. */
   readonly #idleMs: number;
+  /** For its own statements. */
+  readonly #limit: { readonly timeoutMs?: number };
   #connection: ReservedConnection | undefined;
+  #opening: Promise<ReservedConnection> | undefined;
   /** Whether a statement may have left something. From then on the connection is kept. */
   #hasState = false;
   #state = new SessionState();
-  /** Whether the connection is kept between statements, outside a transaction. */
-  #isIdle = false;
-  #isLost = false;
+  /** The transaction that the program has begun by a statement, and not ended. */
+  #transaction: "none" | "open" | "lost" = "none";
   #running = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
   /** If the last turns are reads: the turn before them. Reads need not wait for each other. */
   #beforeReads: Promise<unknown> | undefined;
 
-  constructor(idleMs: number) {
+  constructor(idleMs: number, limit: { readonly timeoutMs?: number }) {
     this.#idleMs = idleMs;
+    this.#limit = limit;
   }
 
   /** Runs one statement, after those already asked for. */
   run<T>(
     session: Session,
-    plan: Plan,
+    statement: Statement,
     work: (on: Session | ReservedConnection) => Promise<T>,
   ): Promise<T> {
-    const { classification, loss } = plan;
+    const { plan } = statement, { classification, loss } = plan;
     const needsSession = loss !== undefined || classification.leavesState ||
       classification.statements > 1 ||
       controlsTransaction(plan);
@@ -63,34 +77,65 @@ export class OneConnection {
       ) {
         throw new UsageError(`${loss?.[0]}. Let the insert return it, or run both in sql.begin()`);
       }
-      if (!needsSession && !this.#connection) return work(session);
-      this.noteStatement(plan);
-      return this.#onConnection(session, work);
+      const isKept = this.#connection !== undefined || this.#hasState;
+      if (!needsSession && !isKept && this.#transaction === "none") return work(session);
+      // Also if the settings can no longer be made.
+      if (!this.#connection && discardsAll(plan)) this.release();
+      return this.#onConnection(session, async (on) => {
+        const result = await this.track(on, statement, () => work(on));
+        if (plan.control?.leavesOpen) this.#transaction = "open";
+        return result;
+      });
     });
   }
 
-  /** Runs `work` on the connection, and nothing else until it ends. It has to pass its statements to `noteStatement`. */
+  /** Runs `work` on the connection, and nothing else until it ends. It has to pass its statements to `track`. */
   reserve<T>(session: Session, work: (connection: ReservedConnection) => Promise<T>): Promise<T> {
     return this.#inTurn(false, () => this.#onConnection(session, work));
   }
 
-  noteStatement(plan: Plan): void {
+  /** Sends a statement by `send`, unless the session lacks what it may rely on, and notes what it leaves. */
+  async track<T>(on: ReservedConnection, statement: Statement, send: () => Promise<T>): Promise<T> {
+    const { plan } = statement;
+    this.#admit(statement);
     this.#hasState ||= plan.classification.leavesState;
-    this.#state.note(plan);
+    try {
+      const result = await send();
+      if (discardsAll(plan)) this.#state = new SessionState();
+      else this.#state.note(statement, true, on.transactionState === "idle");
+      return result;
+    } catch (error) {
+      this.#state.note(statement, false, on.transactionState === "idle" && !isLost(on));
+      throw error;
+    }
   }
 
+  /** Gives up an unused connection, unless the session would lose something by that. */
   readonly releaseIfIdle = (): void => {
-    if (this.#isIdle) this.release();
+    const isIdle = this.#running === 0 && this.#transaction === "none";
+    if (isIdle && this.#state.canBeRestored) this.#giveBack();
   };
 
   /** Ends the session. */
   release(): void {
-    clearTimeout(this.#timer);
-    if (this.#connection && !this.#hasState) releaseWithoutReset(this.#connection);
-    else void this.#connection?.release();
-    this.#connection = undefined;
-    this.#hasState = this.#isIdle = this.#isLost = false;
+    this.#giveBack();
+    this.#hasState = false;
     this.#state = new SessionState();
+    this.#transaction = "none";
+  }
+
+  #admit(statement: Statement): void {
+    const { control, classification } = statement.plan;
+    const [command] = controlsTransaction(statement.plan) ? control?.commands ?? [] : [];
+    const isAlone = classification.statements === 1, wasLost = this.#transaction === "lost";
+    const rollsBack = isAlone && command === "rollback", discards = discardsAll(statement.plan);
+    const startsAnew = rollsBack || discards || isAlone && command === "begin";
+    const ends = control?.endsOther === true && !control.leavesOpen;
+    if (ends || wasLost && startsAnew) this.#transaction = "none";
+    if (wasLost && !startsAnew) throw new ClosedError(LOST_TRANSACTION);
+    if (!rollsBack && !discards && !this.#state.admits(statement)) {
+      throw new ClosedError(LOST_STATE);
+    }
   }
 
   #inTurn<T>(isRead: boolean, work: () => Promise<T>): Promise<T> {
@@ -101,44 +146,78 @@ export class OneConnection {
     return result;
   }
 
-  /** After a loss the next statement fails, so that nobody goes on unawares without a transaction, role or lock. */
   async #onConnection<T>(
     session: Session,
     work: (connection: ReservedConnection) => Promise<T>,
   ): Promise<T> {
-    const connection = this.#connection ?? await this.#reserve(session);
     clearTimeout(this.#timer);
-    this.#isIdle = false;
     this.#running++;
     try {
-      return await work(connection);
+      return await work(this.#connection ?? await (this.#opening ??= this.#open(session)));
     } finally {
-      // A loss during the check is for the next statement to report.
-      const isIdle = connection.transactionState === "idle", isLost = this.#isLost;
-      if (this.#running === 1 && this.#hasState && this.#state.needsCheck && isIdle) {
-        await this.#state.check(connection);
+      const connection = this.#connection;
+      const mayAsk = this.#running === 1 && connection?.transactionState === "idle";
+      if (mayAsk && !isLost(connection) && this.#hasState && this.#state.needsCheck) {
+        await this.#state.check(this.#askOn(connection)).catch(() => {});
       }
       this.#running--;
-      if (this.#connection === connection) this.#keepIfNeeded(isIdle, isLost);
+      this.#keepIfNeeded();
     }
   }
 
-  #keepIfNeeded(isIdle: boolean, isLost: boolean): void {
+  #keepIfNeeded(): void {
+    const connection = this.#connection;
+    if (connection === undefined || this.#running > 0) return;
+    if (isLost(connection)) {
+      if (this.#hasState) this.#state.lose();
+      else this.#state = new SessionState();
+      if (this.#transaction === "open") this.#transaction = "lost";
+      return this.#giveBack();
+    }
+    if (this.#transaction === "lost") return this.#giveBack();
+    this.#transaction = connection.transactionState === "idle" ? "none" : "open";
+    if (this.#transaction === "open") return;
+    if (!this.#hasState) this.release();
+    else if (this.#idleMs > 0) this.#timer = setTimeout(this.releaseIfIdle, this.#idleMs);
+  }
+
+  #giveBack(): void {
     clearTimeout(this.#timer);
-    this.#isIdle = isIdle && this.#running === 0;
-    if (isLost || isIdle && !this.#hasState) this.release();
-    else if (isIdle && this.#idleMs > 0) {
-      this.#timer = setTimeout(() => this.release(), this.#idleMs);
-    }
+    if (this.#connection && !this.#hasState) releaseWithoutReset(this.#connection);
+    else void this.#connection?.release();
+    this.#connection = undefined;
+    this.#hasState &&= !this.#state.isEmpty;
   }
 
-  async #reserve(session: Session): Promise<ReservedConnection> {
-    const connection = await reserveOn(session);
+  async #open(session: Session): Promise<ReservedConnection> {
+    let connection: ReservedConnection | undefined;
+    try {
+      connection = await reserveOn(session);
+      await this.#state.restore(this.#askOn(connection));
+    } catch (error) {
+      void connection?.release();
+      throw error;
+    } finally {
+      this.#opening = undefined;
+    }
     void connection.closed.then(() => {
-      if (this.#connection !== connection) return;
-      if (this.#isIdle && !this.#state.mayBeMissed) this.release();
-      else this.#isLost = true;
+      if (this.#connection === connection) this.#keepIfNeeded();
     });
     return this.#connection = connection;
   }
+
+  #askOn(connection: ReservedConnection): Ask {
+    const options = { ...this.#limit, raw: true };
+    return async (text, values) =>
+      (await connection.query<(string | null)[]>(text, values, options)).rows;
+  }
+}
+
+function isLost(connection: ReservedConnection): boolean {
+  const host = connection["~transferHost"];
+  return host.kind === "reserved" && host.owner.isLost;
+}
+
+function discardsAll({ effects }: Plan): boolean {
+  return effects?.length === 1 && effects[0]?.changes[0]?.kind === "discard";
 }

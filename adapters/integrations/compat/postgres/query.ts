@@ -12,17 +12,23 @@ import { NEST, render } from "../../../../src/statement/tag/fragment.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import { leftOut } from "../statements.ts";
 import type { Config } from "./config.ts";
-import { toPostgresError } from "./errors.ts";
+import { toStatementError } from "./errors.ts";
 import { StatementValues } from "./parameters.ts";
 import type { Result } from "./results.ts";
 import { CLOSE, type Mode, type Runner, send } from "./send.ts";
+
+/** A statement as it is sent. */
+export interface Sent {
+  readonly text: string;
+  readonly values: readonly unknown[];
+}
 
 /** Where the statements of a tag run. */
 export interface Place {
   readonly config: Config;
   /** On the application's client: what they are made on. The rules of `lazySql` then say for which tenant they run. */
   readonly handle: Handle | undefined;
-  run<T>(text: string, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T>;
+  run<T>(sent: Sent, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T>;
   /** In a transaction: gets the error of each statement, which is then no unhandled rejection. */
   readonly onError?: (error: unknown) => void;
 }
@@ -113,6 +119,7 @@ class Query {
   forEach(visit: (row: unknown, result: Result) => void): this {
     this.#mode.cursor = {
       size: FOR_EACH_ROWS,
+      isLimited: true,
       visit: (rows) => rows.forEach((row) => visit(row, rows)),
     };
     return this.execute();
@@ -191,12 +198,13 @@ class Query {
         debug(0, text, checked.values.map(unwrapped), checked.values.map(typeHint));
       }
       return await place.run(
-        text,
+        { text, values: checked.values },
         (on, plan) => send(on, { ...this.#mode, plan, parameters: checked, config }),
         caller,
       );
     } catch (thrown) {
-      const error = parameters?.refusalBehind(thrown) ?? toPostgresError(thrown);
+      const error = parameters?.refusalBehind(thrown) ??
+        toStatementError(thrown, config.limit.timeoutMs);
       if (error !== thrown && error instanceof Error) {
         const values = parameters?.values.map(unwrapped), enumerable = Boolean(debug);
         error.stack += this.#parts.origin ?? "";

@@ -30,8 +30,8 @@ function reservedTag(place: Place, released: () => void): object {
       kyselyAdvice(plan)
     }, or use the option max: 1`
   );
-  const run: Place["run"] = (text, work) =>
-    place.run(text, (on, plan) =>
+  const run: Place["run"] = (sent, work) =>
+    place.run(sent, (on, plan) =>
       check.run(plan, () => work(on, plan), (result) => ({
         rows: result as Result,
         count: (result as Result).count ?? 0,

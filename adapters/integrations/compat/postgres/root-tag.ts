@@ -7,7 +7,7 @@
 import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { leftOut } from "../statements.ts";
 import type { Config } from "./config.ts";
-import { PostgresError, rethrow } from "./errors.ts";
+import { PostgresError, rethrow, toStatementError } from "./errors.ts";
 import { Instance } from "./instance.ts";
 import { reserve } from "./reserved-tag.ts";
 import { CLOSE } from "./send.ts";
@@ -20,7 +20,7 @@ export function rootTag(config: Config): Sql {
   const members = {
     begin: (first: string | Work, second?: Work) =>
       (typeof first === "function" ? begin(instance, "", first) : begin(instance, first, second))
-        .catch(rethrow),
+        .catch((error: unknown) => Promise.reject(toStatementError(error, config.limit.timeoutMs))),
     reserve: () => reserve(instance),
     listen: (...given: Parameters<Instance["listen"]>) => instance.listen(...given).catch(rethrow),
     end: instance.end.bind(instance),

@@ -31,7 +31,12 @@ export const CLOSE: object = {};
 export interface Mode {
   isSimple: boolean;
   form: RowForm;
-  cursor?: { readonly size: number; readonly visit: (rows: Result) => unknown };
+  cursor?: {
+    readonly size: number;
+    /** Whether `query_timeout` applies to the stream. In postgres.js it does for `forEach`, and not for a cursor. */
+    readonly isLimited?: boolean;
+    readonly visit: (rows: Result) => unknown;
+  };
 }
 
 export interface Request extends Readonly<Mode> {
@@ -48,7 +53,7 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
   if (cursor && isPureRead(plan.classification) && plan.classification.statements === 1) {
     return await streamTo(on, request, cursor);
   }
-  const options = optionsOf(on, request);
+  const options = optionsOf(on, request, config.limit);
   const all = isScript
     ? await runScript(on, request)
     : [await on.query(plan.text, values, options)];
@@ -65,7 +70,7 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
 
 function optionsOf(on: Runner, { parameters, config, form }: Request, more?: object): object {
   const options: Record<string, unknown> = { ...more };
-  if ("reserve" in on) options["timeoutMs"] = timeoutOf(on);
+  if ("reserve" in on) options["timeoutMs"] ??= timeoutOf(on);
   if (form === "raw") options["raw"] = true;
   else if (needsLists(config, form)) options["rowMode"] = "array";
   const isCorrected = form !== "raw" && replacesParsers(config);
@@ -81,7 +86,7 @@ function optionsOf(on: Runner, { parameters, config, form }: Request, more?: obj
 
 /** A transaction returns only the last result of a script. Single statements do the same there. */
 function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
-  const { text } = request.plan, options = optionsOf(on, request);
+  const { text } = request.plan, options = optionsOf(on, request, request.config.limit);
   if ("script" in on) return on.script(text, options);
   return Promise.all(statementTexts(text, "postgres").map((one) => on.query(one, [], options)));
 }
@@ -89,7 +94,7 @@ function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
 async function streamTo(
   on: Runner,
   request: Request,
-  { size, visit }: NonNullable<Mode["cursor"]>,
+  { size, isLimited, visit }: NonNullable<Mode["cursor"]>,
 ): Promise<Result> {
   const { plan, parameters, config, form } = request;
   let columns: Column[] = [], count = 0;
@@ -109,7 +114,7 @@ async function streamTo(
       host,
       plan.text,
       parameters.values,
-      optionsOf(on, request, { idleTimeoutMs: 0 }),
+      optionsOf(on, request, { idleTimeoutMs: 0, ...isLimited && config.limit }),
     )
   ) {
     count++;

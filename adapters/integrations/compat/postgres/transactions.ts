@@ -1,6 +1,6 @@
 /**
- * `sql.begin()` and `sql.savepoint()`. They are holdfast's own, except on the one session of `max: 1`, and for a mode that
- * `db.transaction()` has no option for: there the statements are sent on a reserved connection.
+ * `sql.begin()` and `sql.savepoint()`. They are holdfast's own, except on the one session of `max: 1`, and for a mode
+ * or a `query_timeout`, which `db.transaction()` has no option for: there the statements are sent on a reserved connection.
  *
  * @module
  */
@@ -39,7 +39,8 @@ export async function begin(instance: Instance, given: string, work?: Work): Pro
   }
   const mode = given.toLowerCase().replace(/[^a-z]+/g, " ").trim();
   const [usual, isolation, readOnly] = USUAL_MODE.exec(mode) ?? [];
-  if (usual !== undefined && instance.config.options.max !== 1) {
+  const { options, limit } = instance.config;
+  if (usual !== undefined && options.max !== 1 && limit.timeoutMs === undefined) {
     const { value } = await instance.withSession((session) =>
       session.transaction((tx) => new Scopes(instance).run(tx, work), {
         timeoutMs: timeoutOf(session),
@@ -50,16 +51,19 @@ export async function begin(instance: Instance, given: string, work?: Work): Pro
     return value;
   }
   return await instance.withConnection(async (connection) => {
-    await connection["~begin"](`begin ${mode}`.trim());
+    const text = `begin ${mode}`.trim();
+    await (limit.timeoutMs === undefined
+      ? connection["~begin"](text)
+      : connection.query(text, [], limit));
     const { value } = await new Scopes(instance).run(connection, work).catch(
       async (error: unknown) => {
         // If that fails, the connection is lost, and the transaction with it.
-        await connection.query("rollback").catch(() => {});
+        await connection.query("rollback", [], limit).catch(() => {});
         throw error;
       },
     );
     // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
-    if ((await connection.query("commit")).command !== "ROLLBACK") return value;
+    if ((await connection.query("commit", [], limit)).command !== "ROLLBACK") return value;
     throw new UsageError(
       "The transaction was rolled back, not committed: a statement that was not awaited has failed",
     );
@@ -110,17 +114,17 @@ class Scopes {
   }
 
   async #savepoint(on: ReservedConnection, work: Work, scope: Scope): Promise<{ value: unknown }> {
-    const name = `s${this.#count++}`;
+    const name = `s${this.#count++}`, { limit } = this.#instance.config;
     for (const other of this.#openSavepoints) {
       if (!isAround(other, scope)) other.overlaps = scope.overlaps = true;
     }
     this.#openSavepoints.add(scope);
     try {
-      await on.query(`savepoint ${name}`);
+      await on.query(`savepoint ${name}`, [], limit);
       return await this.run(on, work, scope);
     } catch (error) {
       if (scope.overlaps) this.#outermost.errors.push(new UsageError(OVERLAP, { cause: error }));
-      await on.query(`rollback to ${name}`).catch((failure: unknown) =>
+      await on.query(`rollback to ${name}`, [], limit).catch((failure: unknown) =>
         this.#outermost.errors.push(failure)
       );
       throw error;

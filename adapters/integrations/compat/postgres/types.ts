@@ -60,12 +60,20 @@ export type Options<T extends CustomTypes = CustomTypes> = Optional<
     string
   >
   & Record<"password" | "pass", string | (() => string | Promise<string>)>
-  & Record<"port" | "max" | "max_pipeline" | "connect_timeout", number>
+  & Record<
+    "port" | "max" | "max_pipeline" | "connect_timeout" | "query_timeout" | "queue_timeout",
+    number
+  >
   & Record<"idle_timeout" | "timeout" | "max_lifetime" | "keep_alive", number | null>
   & Record<"prepare" | "no_prepare" | "fetch_types", boolean>
   & {
     ssl: boolean | "require" | "allow" | "prefer" | "verify-full" | object;
     sslnegotiation: "direct" | null;
+    channel_binding: "disable" | "prefer" | "require";
+    /** The methods of a login that the server may ask for, as in libpq: `"scram-sha-256"`, `"!password,!md5"`. */
+    require_auth: string | null;
+    /** Parameters have the types of their values, as in postgres.js 3. */
+    infer: true;
     target_session_attrs: "read-write" | "read-only" | "primary" | "standby" | "prefer-standby";
     backoff: boolean | ((attempt: number) => number);
     connection: Optional<ConnectionParameters>;

@@ -9,11 +9,7 @@ import {
   valueOption,
   type ValueOptionsByName,
 } from "../../../../src/ports/value-options.ts";
-import {
-  caseOf,
-  readTransform,
-  type TransformOption,
-} from "../types/transform.ts";
+import { caseOf, readTransform, type TransformOption } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
 
 /** The options in the format of postgres.js, which `holdfast/postgres` shares. */

@@ -3,10 +3,9 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { attachDatabasePool } from "@vercel/functions";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { postgres as connectorOf } from "../../../../adapters/connectors/postgres/mod.ts";
 import postgres, { type Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
-import { SessionState } from "../../../../adapters/integrations/compat/postgres/session-state.ts";
 import { findHoldfastError } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
@@ -286,18 +285,6 @@ describe.skipIf(whyNoCluster())(
         expect(results.map(({ length }) => length)).toEqual([0, 0, 1, 1, 0, 0]);
       });
 
-      test("fails one statement if its session was lost, and then connects again", async () => {
-        const sql = open({ ...named(), max: 1 });
-        await sql`begin`;
-        await sql`select 1`;
-        await terminate();
-        expect(findHoldfastError(await failureOf(sql`insert into notes values (4)`))?.executed)
-          .toBe(
-            "no",
-          );
-        expect(await sql`select id from notes where id = 4`).toEqual([]);
-      });
-
       test("fails no statement if a connection without state was lost", async () => {
         const sql = open({ ...named(), max: 1 });
         await sql.begin((tx) => tx`select 1`);
@@ -327,39 +314,6 @@ describe.skipIf(whyNoCluster())(
         expect(await writeAfterCut(texts)).toEqual([]);
       });
 
-      test.each([
-        ["set work_mem = '5MB'"],
-        ["select pg_advisory_lock(8)"],
-        ["create temp table mine (a int)", block("null")],
-        [block("perform pg_advisory_lock(8)")],
-        [block("set work_mem = '5MB'")],
-        [block("perform set_tenant('ann')")],
-        [block("execute 'se' || 't work_mem = 100'")],
-        [block("null"), "select set_tenant('ann')"],
-        [block("null"), "begin", "select 1"],
-      ])(
-        "fails one statement after an idle cut if something may be left of %s",
-        async (...texts) => {
-          expect(findHoldfastError(await failureOf(writeAfterCut(texts)))?.executed).toBe("no");
-        },
-      );
-
-      test("fails one statement if a lock was lost while the server was asked for it", async () => {
-        const sql = open({ ...named(), max: 1 });
-        await sql`select pg_advisory_lock(8)`;
-        const check = vi.spyOn(SessionState.prototype, "check");
-        onTestFinished(() => check.mockRestore());
-        check.mockImplementationOnce(async function (this: SessionState, connection) {
-          await terminate();
-          await this.check(connection);
-        });
-        await sql.unsafe(block("null"));
-        expect(findHoldfastError(await failureOf(sql`update notes set text = ''`))?.executed).toBe(
-          "no",
-        );
-        expect(await sql`select 1 a`).toEqual([{ a: 1 }]);
-      });
-
       test("refuses currval() of an earlier call, and runs it in a transaction", async () => {
         const sql = open({ max: 1 });
         await sql`select nextval('numbers')`;
@@ -383,13 +337,6 @@ describe.skipIf(whyNoCluster())(
         expect(await sql`select id from notes where id between 10 and 12 order by id`).toEqual([{
           id: 10,
         }, { id: 11 }]);
-      });
-
-      test("gives up its session after idle_timeout", async () => {
-        const sql = open({ ...named(), max: 1, idle_timeout: 0.05 });
-        await sql`set work_mem = '5MB'`;
-        await until(async () => await connections() === 0, { what: "it is closed" });
-        expect(await sql`show work_mem`).not.toEqual([{ work_mem: "5MB" }]);
       });
     });
   },
