@@ -81,7 +81,7 @@ export function readConfig(url: string | undefined, given: Options): Config {
   const parts = read(url, problems);
   const hasAddress = Boolean(url || given.host || given.hostname || given.path);
   problems.push(...foreignOptions(given, hasAddress), ...valueProblems(given, parts));
-  const merged = { ...given, ...settingsOf(given, parts) };
+  const merged = { ...withInherited(given), ...settingsOf(given, parts) };
   for (const name of Object.keys(DEFAULTS)) parts.delete(name);
   const server = readServer(merged, parts, problems), options = { ...merged, ...server.shown };
   const ofDirect: OptionProblem[] = [], timeoutMs = secondsToMs(options.query_timeout);
@@ -173,6 +173,14 @@ function configOf(
     customTypes,
     ...convertersOf(options, customTypes),
   };
+}
+
+/** postgres.js also reads the getters of a class, as a Hyperdrive binding may have them. */
+function withInherited(given: Options): Options {
+  const names = "host hostname port path user username pass password database db ssl".split(" ");
+  const inherited = names.filter((name) => name in given)
+    .map((name) => [name, Reflect.get(given, name) as unknown] as const);
+  return { ...given, ...Object.fromEntries(inherited) };
 }
 
 /** The tag applies `transform.undefined` itself, to each statement's values. */

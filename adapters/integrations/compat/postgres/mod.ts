@@ -43,6 +43,8 @@ function postgres<T extends CustomTypes = NoTypes>(
 function postgres(first?: unknown, second: Options = {}): Sql {
   const db = clientIn(first);
   if (db) return rootTag(configOfClient(db, second));
+  // postgres.js would take its members for options, and drop its database and `sslmode`.
+  if (first instanceof URL) return rootTag(readConfig(first.href, second));
   const isUrl = !first || typeof first === "string";
   return rootTag(isUrl ? readConfig(first as string, second) : readConfig(undefined, first));
 }

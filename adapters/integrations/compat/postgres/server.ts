@@ -52,7 +52,8 @@ export function readServer(given: Options, url: Conninfo, problems: OptionProble
     connection: Object.fromEntries(
       Object.entries(settings).filter(([name, value]) => (value ?? "") !== "" && !url.has(name)),
     ),
-    onNotice: given.onnotice as PostgresOptions["onNotice"] || logNotice,
+    ...(given.onnotice as unknown) !== false &&
+      { onNotice: given.onnotice as PostgresOptions["onNotice"] || logNotice },
     ...given.timestamp && { timestamp: given.timestamp },
     // postgres.js does nothing to bypass Hyperdrive's cache.
     ...host.some(isHyperdriveHost) && { cached: false },

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { UsageError } from "../../../../mod.ts";
 import { EMPTY, raw } from "../../../../src/statement/tag/compose.ts";
 import { fragment, withRewrite } from "../../../../src/statement/tag/fragment.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
@@ -32,7 +33,12 @@ export function tagOf(place: Place): ISql {
     const text = fragment(["", ""], [withRewrite(EMPTY, () => raw(read()))]);
     return createQuery(place, { text, values, isSimple });
   };
-  const typed = (value: unknown, type: number): Typed => new Typed(value, type);
+  const typed = (value: unknown, type: number): Typed => {
+    if (!/^\d*$/.test(String(type ?? ""))) {
+      throw new UsageError("sql.typed() takes a type's OID. For its name, write ${value}::name");
+    }
+    return new Typed(value, type);
+  };
   for (const [name, { to }] of Object.entries(types ?? {})) {
     Object.defineProperty(typed, name, { value: (value: unknown) => typed(value, to) });
   }

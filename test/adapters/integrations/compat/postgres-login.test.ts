@@ -214,6 +214,21 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
       expect(await run(plain.primary.url(), { host: "127.1" }, STATE)).toBe("clear");
     });
 
+    test("reads a URL object, and the getters of a configuration", async () => {
+      const url = new URL(`${server.url}?sslmode=require`);
+      expect(await run(url as never, {}, STATE)).toBe("encrypted");
+      class Address {
+        get host(): string {
+          return "db-a";
+        }
+      }
+      expect(postgres(new Address()).options.host).toEqual(["db-a"]);
+    });
+
+    test("refuses a type's name in sql.typed()", () => {
+      expect(() => postgres(server.url).typed("a", "mood" as never)).toThrow("OID");
+    });
+
     test("gives directUrl the encryption that it names, else that of the pooler's URL", async () => {
       const listen = (url: string, directUrl: string) => {
         const sql = postgres(url, { directUrl, connect_timeout: 1 });
