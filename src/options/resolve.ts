@@ -114,8 +114,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     tenantRefusal: has.sessionSettings
       ? read(given["requireTenant"], has.sessionSettings.readRequired) ?? requestRefusal
       : undefined,
-    columnOfKey: read(given["columnCase"], readColumnCase) ??
-      endpoints.find(({ connector }) => connector.columnOfKey)?.connector.columnOfKey,
+    columnOfKey: columnOfKeyFor(read(given["columnCase"], readColumnCase), endpoints),
     closeTimeoutMs,
     observer,
     warnings: given.warnings,
@@ -243,4 +242,12 @@ function readClassify(inspector: Inspector, value: unknown): OwnFunctions {
 function readTracer(inspector: Inspector, value: unknown): ClientTracer {
   inspector.check("tracer", value, objectWith("begin", "an object with a function `begin`"));
   return (call, parent) => (value as Tracer).begin(call, parent);
+}
+
+/** The option `columnCase`, else a connector's `transform.column.to`. */
+function columnOfKeyFor(
+  own: Settings["columnOfKey"],
+  endpoints: readonly ConfiguredEndpoint[],
+): Settings["columnOfKey"] {
+  return own ?? endpoints.find(({ connector }) => connector.columnOfKey)?.connector.columnOfKey;
 }

@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { ConnectionOptions } from "node:tls";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { Conninfo } from "../../shared/postgres/config/conninfo.ts";
 import { type Protection, readProtection } from "../../shared/postgres/config/postgres-js-login.ts";
@@ -82,6 +81,5 @@ function lacksOfVersion3(
 
 function mayVerify(tls: Protection["tls"]): boolean {
   if (typeof tls === "string") return tls !== "disable";
-  const { rejectUnauthorized, checkServerIdentity }: ConnectionOptions = tls;
-  return rejectUnauthorized !== false && checkServerIdentity === undefined;
+  return tls.rejectUnauthorized !== false && tls.checkServerIdentity === undefined;
 }

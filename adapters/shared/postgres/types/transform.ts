@@ -78,7 +78,7 @@ export function readTransform(
     const value: Transform["value"] = (one, { type }) => isJson(type) ? withKeys(one, column) : one;
     return { column, value: Object.assign(value, { keys: true }), row: undefined };
   }
-  const { undefined: fallback, json, ...parts }: Row = { ...given };
+  const { undefined: fallback, json, ...parts } = { ...given } as Record<string, unknown>;
   // To apply it would store NULL where `sql.update` leaves a column as it is.
   if (fallback !== undefined) refuse(".undefined", "one", WITHOUT_UNDEFINED);
   const found: Record<string, unknown> = {};

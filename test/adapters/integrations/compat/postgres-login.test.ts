@@ -261,7 +261,7 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
   });
 
   test("of postgresJs() has the options of both arguments", async () => {
-    const { port, user } = { ...plain, port: plain.primary.port };
+    const { primary: { port }, user } = plain;
     const address = { host: "127.0.0.1", port, user, database: "postgres" };
     await using db = connect(postgresJs(address, { connection: { search_path: "acme" } }));
     expect((await db.query("show search_path")).rows).toEqual([{ search_path: "acme" }]);

@@ -193,6 +193,7 @@ describe.skipIf(whyNoCluster())(`a lost session ${whyNoCluster() ?? ""}`, () => 
         await this.check(ask);
       });
       await expectRefusals(await after(["set search_path = acme; select 1"]), "discard all");
+      expect(check).toHaveBeenCalled();
     });
 
     test("keeps the connection past idle_timeout", async () => {
