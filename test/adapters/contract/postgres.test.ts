@@ -13,7 +13,11 @@ if (missing) console.error(missing);
 describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
   describe.each([
     ["postgres()", {}, source],
-    ["postgres() with transforms, minified", { transform: { undefined: null } }, minified],
+    [
+      "postgres() with transforms, minified",
+      { transform: { row: (row: object) => row } },
+      minified,
+    ],
     ["postgres() unprepared", { prepare: false }, source],
   ])("%s", (_, options, { postgres, connectorContract }) => {
     let cluster: Cluster;
