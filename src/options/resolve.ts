@@ -110,7 +110,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     ...read(given["classify"], readClassify) ?? { writingFunctions: [], readingFunctions: [] },
     session: read(given["session"], readYourWrites) ?? { ...group("session"), bookmarkSecrets: [] },
     ...has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
-    columnOfKey: read(given["columnCase"], readColumnCase),
+    columnOfKey: columnOfKeyFor(read(given["columnCase"], readColumnCase), endpoints),
     closeTimeoutMs,
     observer,
     warnings: given.warnings,
@@ -238,4 +238,12 @@ function readClassify(inspector: Inspector, value: unknown): OwnFunctions {
 function readTracer(inspector: Inspector, value: unknown): ClientTracer {
   inspector.check("tracer", value, objectWith("begin", "an object with a function `begin`"));
   return (call, parent) => (value as Tracer).begin(call, parent);
+}
+
+/** The option `columnCase`, else a connector's `transform.column.to`. */
+function columnOfKeyFor(
+  own: Settings["columnOfKey"],
+  endpoints: readonly ConfiguredEndpoint[],
+): Settings["columnOfKey"] {
+  return own ?? endpoints.find(({ connector }) => connector.columnOfKey)?.connector.columnOfKey;
 }

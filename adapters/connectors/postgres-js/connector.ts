@@ -11,8 +11,9 @@ import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../shared/postgres/admin/server-processes.ts";
 import { urlOfBinding, warnOfCache } from "../../shared/postgres/config/hyperdrive.ts";
+import { foreignOptions } from "../../shared/postgres/config/postgres-js-options.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
-import { ignoredPartsOf, valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
+import { valueOptionsOf } from "../../shared/postgres/config/value-options.ts";
 import {
   ConnectDeadline,
   withinDeadline,
@@ -29,16 +30,19 @@ import {
   POOL_OPTIONS,
   type PostgresJsTarget,
 } from "./instance.ts";
+import { withProtection } from "./protection.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
+import { columnOfKeyIn, readTransform } from "../../shared/postgres/types/transform.ts";
 import type { CustomType } from "../../shared/postgres/types/type-map.ts";
 import { MAX_PARAMS, transformOf } from "./values.ts";
 import { mayPrerender } from "../../shared/runtimes/prerender.ts";
 import { pause } from "../../shared/web/wait.ts";
 
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
-export function connectorOver(target: PostgresJsTarget): Connector {
-  const problems = problemsOf(target);
+export function connectorOver(given: PostgresJsTarget): Connector {
+  const problems = [...problemsOf(given)];
+  const target = problems.length > 0 ? given : withProtection(given, problems);
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -58,14 +62,14 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     valueOptions: () =>
       valueOptionsOf(
         target.options,
-        target.url?.includes("?") ? undefined : { ...target.options.connection },
+        given.url?.includes("?") ? undefined : { ...target.options.connection },
       ),
-    ignoredOptions: ignoredPartsOf(target.options.transform),
+    columnOfKey: columnOfKeyIn(target.options.transform),
     mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
     serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),
-    renew: () => connectorOver(target),
+    renew: () => connectorOver(given),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };
 }
@@ -132,7 +136,10 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
       allowed: "a postgres.js transform, such as postgres.camel",
     }];
   }
-  const invalid = timestampProblems(target.options.timestamp);
+  const invalid = [...timestampProblems(target.options.timestamp)];
+  readTransform(target.options.transform ?? undefined, invalid);
+  // `postgresJs()` has read a `connectionString`.
+  invalid.push(...foreignOptions(options, true));
   if (invalid.length > 0) return invalid;
   try {
     const sql = newInstance(target);
