@@ -91,6 +91,7 @@ export class Instance implements Place {
     // A statement may have `query_timeout`, and on the application's client a session's timeout and a trace.
     const hasOwnLimits = this.handle !== undefined || this.config.limit.timeoutMs !== undefined;
     if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
+    if (host.kind === "transaction") host.owner.keepsSettings = this.handle === undefined;
     const run: Place["run"] = ({ text, values }, work) => {
       const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
       this.#note(plan);

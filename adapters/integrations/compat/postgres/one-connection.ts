@@ -12,7 +12,7 @@ import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
 import type { Statement } from "./session-changes.ts";
 import type { Ask } from "./session-queries.ts";
-import { SessionState } from "./session-state.ts";
+import { type Functions, SessionState } from "./session-state.ts";
 
 export async function reserveOn(session: Session): Promise<ReservedConnection> {
   const connection = await session.reserve({ timeoutMs: timeoutOf(session), idleTimeoutMs: 0 });
@@ -45,12 +45,15 @@ export class OneConnection {
   #opening: Promise<ReservedConnection> | undefined;
   /** Whether a statement may have left something. From then on the connection is kept. */
   #hasState = false;
-  #state = new SessionState();
+  readonly #functions: Functions = new Map();
+  #state = new SessionState(this.#functions);
   /** The transaction that the program has begun by a statement, and not ended. */
   #transaction: "none" | "open" | "lost" = "none";
   #running = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lastTurn: Promise<unknown> = Promise.resolve();
+  /** The last lookup of what functions have set. The next turn waits for it, and their caller does not. Never rejects. */
+  #lookup: Promise<void> | undefined;
   /** If the last turns are reads: the turn before them. Reads need not wait for each other. */
   #beforeReads: Promise<unknown> | undefined;
 
@@ -77,8 +80,16 @@ export class OneConnection {
       ) {
         throw new UsageError(`${loss?.[0]}. Let the insert return it, or run both in sql.begin()`);
       }
-      const isKept = this.#connection !== undefined || this.#hasState;
-      if (!needsSession && !isKept && this.#transaction === "none") return work(session);
+      if (classification.intent === "ddl") this.#functions.clear();
+      const calls = this.#state.effectOfCalls(plan);
+      const isKept = this.#connection !== undefined || this.#hasState || calls === "sets";
+      if (!needsSession && !isKept && this.#transaction === "none") {
+        if (calls === "none") return work(session);
+        return work(session).then((result) => {
+          this.#lookup = this.#followCalls(session, statement);
+          return result;
+        });
+      }
       // Also if the settings can no longer be made.
       if (!this.#connection && discardsAll(plan)) this.release();
       return this.#onConnection(session, async (on) => {
@@ -98,10 +109,13 @@ export class OneConnection {
   async track<T>(on: ReservedConnection, statement: Statement, send: () => Promise<T>): Promise<T> {
     const { plan } = statement;
     this.#admit(statement);
-    this.#hasState ||= plan.classification.leavesState;
+    if (plan.classification.intent === "ddl") this.#functions.clear();
+    this.#state.isDeliberate ||= plan.classification.leavesState;
+    this.#hasState ||= plan.classification.leavesState ||
+      this.#state.effectOfCalls(plan) !== "none";
     try {
       const result = await send();
-      if (discardsAll(plan)) this.#state = new SessionState();
+      if (discardsAll(plan)) this.#state = new SessionState(this.#functions);
       else this.#state.note(statement, true, on.transactionState === "idle");
       return result;
     } catch (error) {
@@ -120,7 +134,7 @@ export class OneConnection {
   release(): void {
     this.#giveBack();
     this.#hasState = false;
-    this.#state = new SessionState();
+    this.#state = new SessionState(this.#functions);
     this.#transaction = "none";
   }
 
@@ -142,7 +156,8 @@ export class OneConnection {
     const last = this.#lastTurn;
     this.#beforeReads = isRead ? this.#beforeReads ?? last : undefined;
     const result = (this.#beforeReads ?? last).then(work);
-    this.#lastTurn = result.then(() => last, () => last);
+    const next = () => this.#lookup?.then(() => last) ?? last;
+    this.#lastTurn = result.then(next, next);
     return result;
   }
 
@@ -155,14 +170,38 @@ export class OneConnection {
     try {
       return await work(this.#connection ?? await (this.#opening ??= this.#open(session)));
     } finally {
-      const connection = this.#connection;
-      const mayAsk = this.#running === 1 && connection?.transactionState === "idle";
-      if (mayAsk && !isLost(connection) && this.#hasState && this.#state.needsCheck) {
-        await this.#state.check(this.#askOn(connection)).catch(() => {});
-      }
       this.#running--;
+      if (this.#state.isDeliberate) await this.#check();
+      else this.#lookup = this.#check();
       this.#keepIfNeeded();
     }
+  }
+
+  /** After the first call of a function, as a usual call: keeps the pool's connection if the function has set something. */
+  async #followCalls(session: Session, statement: Statement): Promise<void> {
+    const state = this.#state, opened = connectionsOpenedBy(session);
+    state.note(statement, true, true);
+    await state.readFunctions(this.#askOn(session)).catch(() => {});
+    if (state !== this.#state) return;
+    if (state.isEmpty) return this.release();
+    // What is unread counts as lost, unless the connection that it gets is the function's.
+    this.#hasState = true;
+    const connection = await reserveOn(session).catch(() => undefined);
+    const isSame = state === this.#state && connectionsOpenedBy(session) === opened;
+    if (connection === undefined || !isSame) return void connection?.release();
+    this.#adopt(connection);
+    await this.#check();
+  }
+
+  /** Asks the server what the statements have left, if that is open and nothing else runs. Never rejects. */
+  async #check(): Promise<void> {
+    const connection = this.#connection;
+    const mayAsk = this.#running === 0 && connection?.transactionState === "idle";
+    if (!mayAsk || isLost(connection) || !this.#hasState || !this.#state.needsCheck) return;
+    this.#running++;
+    await this.#state.check(this.#askOn(connection)).catch(() => {});
+    this.#running--;
+    this.#keepIfNeeded();
   }
 
   #keepIfNeeded(): void {
@@ -170,13 +209,15 @@ export class OneConnection {
     if (connection === undefined || this.#running > 0) return;
     if (isLost(connection)) {
       if (this.#hasState) this.#state.lose();
-      else this.#state = new SessionState();
+      else this.#state = new SessionState(this.#functions);
       if (this.#transaction === "open") this.#transaction = "lost";
       return this.#giveBack();
     }
     if (this.#transaction === "lost") return this.#giveBack();
     this.#transaction = connection.transactionState === "idle" ? "none" : "open";
     if (this.#transaction === "open") return;
+    this.#hasState &&= this.#state.isDeliberate || !this.#state.isEmpty;
+    clearTimeout(this.#timer);
     if (!this.#hasState) this.release();
     else if (this.#idleMs > 0) this.#timer = setTimeout(this.releaseIfIdle, this.#idleMs);
   }
@@ -200,17 +241,25 @@ export class OneConnection {
     } finally {
       this.#opening = undefined;
     }
+    return this.#adopt(connection);
+  }
+
+  #adopt(connection: ReservedConnection): ReservedConnection {
     void connection.closed.then(() => {
       if (this.#connection === connection) this.#keepIfNeeded();
     });
     return this.#connection = connection;
   }
 
-  #askOn(connection: ReservedConnection): Ask {
+  #askOn(connection: Session | ReservedConnection): Ask {
     const options = { ...this.#limit, raw: true };
     return async (text, values) =>
       (await connection.query<(string | null)[]>(text, values, options)).rows;
   }
+}
+
+function connectionsOpenedBy({ "~parts": { client, scope } }: Session): number {
+  return client.endpoints.values().reduce((sum, one) => sum + scope.poolOf(one).counts.created, 0);
 }
 
 function isLost(connection: ReservedConnection): boolean {

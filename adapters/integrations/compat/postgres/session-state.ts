@@ -6,6 +6,8 @@
  */
 
 import { UsageError } from "../../../../mod.ts";
+import { runsCode } from "../../../../src/statement/classify.ts";
+import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { MAY_FREE } from "../../../shared/postgres/sql/session-effects.ts";
 import { unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import {
@@ -42,6 +44,9 @@ function nothingUnread(): Unread {
   return { ...none, tables: [], words: new Set() };
 }
 
+/** The changes of the functions that a word may call. */
+export type Functions = Map<string, readonly Changes[]>;
+
 export class SessionState {
   /** The statements that make its settings, in their order, by the names that they set. */
   #settings = new Map<string, readonly [text: string, values: readonly string[]]>();
@@ -55,7 +60,24 @@ export class SessionState {
   #unread = nothingUnread();
   /** The resources that ended with a connection, while the program may rely on them. */
   readonly #lost: string[] = [];
-  readonly #functions = new Map<string, readonly Changes[]>();
+  readonly #functions: Functions;
+  /**
+   * Whether a statement's own text has left state. Until then only the settings of functions count: the temporary tables
+   * and locks of a function are usually its own.
+   */
+  isDeliberate = false;
+
+  constructor(functions: Functions) {
+    this.#functions = functions;
+  }
+
+  /** What the functions of a statement do to the settings. `unread`: the code of one of them is not known yet. */
+  effectOfCalls(plan: Plan): "none" | "unread" | "sets" {
+    if (!runsCode(plan.classification)) return "none";
+    const all = calledWordsOf(plan).map((word) => this.#functions.get(word));
+    if (all.some((changes) => changes?.some(({ sets }) => sets))) return "sets";
+    return all.includes(undefined) ? "unread" : "none";
+  }
 
   get isEmpty(): boolean {
     return this.#settings.size === 0 && this.#lost.length === 0 && this.canBeRestored;
@@ -98,10 +120,9 @@ export class SessionState {
     const isNamed = this.#noteResources(statement, hasSucceeded, isIdle);
     this.#noteChanges({ ...changes, holds: changes.holds && !(isNamed && isSettled) });
     this.#mayHaveFreed ||= (wasHolding || this.#held.length > 0) && MAY_FREE.test(plan.text);
-    if (plan.classification.intent === "ddl") this.#functions.clear();
     for (const word of calledWordsOf(plan)) {
       const known = this.#functions.get(word);
-      if (known) known.forEach((one) => this.#noteChanges(one));
+      if (known) known.forEach((one) => this.#noteFunction(one));
       else unread.words.add(word);
     }
     unread.isCommitted ||= isIdle && this.needsCheck;
@@ -110,7 +131,7 @@ export class SessionState {
   /** Asks the server, outside a transaction. If that fails, all that may be there still counts. */
   async check(ask: Ask): Promise<void> {
     this.#unread.isCommitted = true;
-    await this.#readFunctions(ask);
+    await this.readFunctions(ask);
     if (this.#needsContents) await this.#readContents(ask);
     this.#hasHidden ||= this.#unread.isHidden;
     this.#unread = nothingUnread();
@@ -129,7 +150,7 @@ export class SessionState {
   /** Makes the settings on a new connection. */
   async restore(ask: Ask): Promise<void> {
     // Functions that ran just before the loss may have changed the old session.
-    await this.#readFunctions(ask);
+    await this.readFunctions(ask);
     this.lose();
     try {
       for (const [text, values] of this.#settings.values()) await ask(text, values);
@@ -155,6 +176,10 @@ export class SessionState {
     return taken.length > 0;
   }
 
+  #noteFunction(changes: Changes): void {
+    this.#noteChanges({ ...changes, holds: changes.holds && this.isDeliberate });
+  }
+
   #noteChanges({ sets, holds, names, isHidden }: Changes): void {
     this.#unread.sets ||= sets || isHidden;
     this.#unread.holds ||= holds;
@@ -162,7 +187,8 @@ export class SessionState {
     for (const name of sets ? names : []) this.#names.add(name);
   }
 
-  async #readFunctions(ask: Ask): Promise<void> {
+  /** Reads the code of the functions that were called. Any connection can do that. */
+  async readFunctions(ask: Ask): Promise<void> {
     const { words } = this.#unread;
     if (words.size === 0) return;
     const sources = await sourcesOf(ask, words);
@@ -170,7 +196,7 @@ export class SessionState {
     for (const word of words) {
       const all = sources.filter(([name]) => name === word).map(([, code]) => changesOfCode(code));
       this.#functions.set(word, all);
-      for (const one of all) this.#noteChanges(one);
+      for (const one of all) this.#noteFunction(one);
     }
     words.clear();
   }

@@ -73,10 +73,27 @@ describe.skipIf(whyNoCluster())(`a lost session ${whyNoCluster() ?? ""}`, () => 
       [block("perform enter('acme')")],
       ["set work_mem = '5MB'", "select public.enter('acme')", "select public.set_tenant('bob')"],
       ["set search_path = acme", "select public.next_job()"],
+      ["select public.enter('acme')", "select 1"],
+      [
+        "select public.next_job()",
+        "select public.enter('acme')",
+        "select public.enter('other')",
+        "select 1",
+      ],
     ])("has them again after an idle cut: %s; %s; %s", async (...texts) => {
       const sql = await after(texts), before = await sql.unsafe(SHOW);
       await cut(sql);
       expect(await Promise.all([sql.unsafe(SHOW), sql.unsafe(SHOW)])).toEqual([before, before]);
+    });
+
+    test("goes on after functions that set nothing", async () => {
+      const sql = await after([
+        "select public.next_job()",
+        "select public.take_lock()",
+        "select 1",
+      ]);
+      await cut(sql);
+      expect(await sql`select public.next_job()`).toEqual([{ next_job: 1 }]);
     });
 
     test("has the last of those with parameters, also from a transaction and a reservation", async () => {
@@ -144,9 +161,12 @@ describe.skipIf(whyNoCluster())(`a lost session ${whyNoCluster() ?? ""}`, () => 
     test.skipIf(whyNoPooler())("recovers behind a pooler in transaction mode", async () => {
       await using pooler = await startPooler(server.cluster, { mode: "transaction" });
       const sql = open({ max: 1, idle_timeout: 0.05 }, pooler.url());
-      await sql.unsafe(block("perform enter('acme')"));
+      await sql.unsafe(block("execute 'select 1'"));
       await until(() => sql.stats.connections === 0, { what: "it is closed" });
       expect(await write(sql)).toEqual([]);
+      // The pooler would not keep the schema.
+      await sql.unsafe(block("perform enter('acme')"));
+      await expectRefusals(sql, "discard all");
     });
   });
 
