@@ -12,6 +12,7 @@ import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.
 import { reportsAtLogin } from "../health/probes/is-monitored.ts";
 import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
+import { requireComparison } from "../topology/uncompared-database.ts";
 import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { watchFaults } from "./fault-warnings.ts";
@@ -37,6 +38,7 @@ export function startBackgroundTasks(client: ClientState): void {
 
 /** Includes an endpoint that was added later. */
 export function startForEndpoint(client: ClientState, endpoint: EndpointState): void {
+  requireComparison(client, [endpoint]);
   for (const capability of client.capabilities) capability.startForEndpoint?.(client, endpoint);
   warnOfOptions(client);
   if (!client.usage) return;

@@ -36,6 +36,7 @@ import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { cancelAll, wait } from "../async/wait.ts";
 import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { updateTopology } from "../topology/update-topology.ts";
+import { requireComparison } from "../topology/uncompared-database.ts";
 import { combineHooks } from "./hooks.ts";
 import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
@@ -120,6 +121,7 @@ export function createClientState(
   });
   if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
   for (const config of configs) addEndpoint(client, config, configs.length === 1);
+  if (configs.length > 1) requireComparison(client, client.endpoints.values());
   return client;
 }
 
@@ -206,6 +208,8 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     replacement: undefined,
     withheldClaim: undefined,
     mayBeOutdated: false,
+    isUncompared: false,
+    storedDatabase: undefined,
     presumption: undefined,
     follows: undefined,
     reportsNoPosition: false,

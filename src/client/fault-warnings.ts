@@ -14,7 +14,6 @@ import {
   refusalOf,
 } from "../health/unavailable-reason.ts";
 import { isBarred, type ObservedRole } from "../model/role-event.ts";
-import { isReadByTag } from "../model/topology.ts";
 import { warn } from "../observability/warnings.ts";
 import { entryOf } from "../sharing/shared-state.ts";
 import { whyOtherDatabase } from "../topology/rules/other-database.ts";
@@ -100,8 +99,7 @@ function faultOf(
     return [DISPUTED];
   }
   if (isBarred(member.role)) {
-    const calls = isReadByTag(member) ? "only the reads that name it by a tag" : "no calls";
-    return [`is ${member.role}, and gets ${calls}`, whyOtherDatabase(topology, member)];
+    return [`is ${member.role}, and gets no calls`, whyOtherDatabase(topology, member)];
   }
   // Without its primary a replica has nothing to replicate.
   const hasSource = (): boolean =>

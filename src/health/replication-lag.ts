@@ -5,7 +5,7 @@
  */
 
 import { isBarred } from "../model/role-event.ts";
-import { isReadByTag, type LastRoleReport } from "../model/topology.ts";
+import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
 import { isMonitored, lastCalledAt } from "./probes/is-monitored.ts";
@@ -148,8 +148,7 @@ function judge(
     known.lacks = undefined;
     if (at - known.currentAt < COMPARISON_MS) return atMostSince(reading, known.currentAt);
   }
-  const getsNoReads = isBarred(endpoint.member.role) && !isReadByTag(endpoint.member);
-  if (needsNoComparison(reading, recentMs(client)) || getsNoReads) {
+  if (needsNoComparison(reading, recentMs(client)) || isBarred(endpoint.member.role)) {
     known.currentAt = at - Math.max(lagMs ?? Infinity, commitAgeMs(reading) || 0);
     return lagMs;
   }

@@ -112,15 +112,6 @@ export function describeServer(
   };
 }
 
-/**
- * The rank of a replica of another database, for a read that names it by a tag. No other server has its rows, so the read
- * waits for an `unverified` one to tell its role.
- */
-export function rankWhenNamed({ reasons }: ServerDescription): number {
-  const gravest = reasons.find((reason) => reason !== "foreign" && reason !== "unverified");
-  return gravest === undefined ? RANK.usable : RANK[RANK_OF[gravest]];
-}
-
 function circuitReasons(
   { settings }: HealthClient,
   { circuit }: HealthEndpoint,

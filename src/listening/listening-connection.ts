@@ -16,6 +16,7 @@ import { noResponse } from "../pool/pool-failure.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { SessionClient } from "../sessions/state.ts";
+import { awaitsComparison } from "../topology/uncompared-database.ts";
 import { isReplacedPrimary } from "../transactions/pinned-statement.ts";
 import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-errors.ts";
 import type { ListeningScope } from "./state.ts";
@@ -59,7 +60,7 @@ export async function selectPrimary(
 function isPrimary(client: SessionClient, endpoint: HealthEndpoint): boolean {
   const { role, draining } = endpoint.member;
   return (role === "primary" || role === "unknown" && client.endpoints.size === 1) && !draining &&
-    !isRemoved(client, endpoint);
+    !isRemoved(client, endpoint) && !awaitsComparison(client, endpoint);
 }
 
 export class ListeningConnection {

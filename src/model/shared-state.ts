@@ -115,6 +115,8 @@ export interface EndpointReport {
   readonly outdatedAgoMs?: number;
   /** @internal */
   readonly follows?: FollowedTimeline;
+  /** @internal A hash of the name that the server has reported for its database. Only where a client's URLs differ in it. */
+  readonly database?: string;
   /** @internal Of a database that scales to zero: the time since its last call. Health checks do not count. */
   readonly calledAgoMs?: number;
   /** @internal A part of the report's `proposal`. */
@@ -186,6 +188,8 @@ export interface EndpointSnapshot {
   readonly outdated?: boolean;
   /** @internal */
   readonly follows?: FollowedTimeline;
+  /** @internal As in a report. */
+  readonly database?: string;
   /** @internal It is the primary, or is barred. `number` rises with each decision. */
   readonly decision?: SentDecision & { readonly number: number };
   /** @internal The time since a process last had an answer. */

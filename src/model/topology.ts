@@ -240,12 +240,5 @@ export function shownRole({ disputed }: Topology, { role, endpoint }: Member): O
  * address has the role `replica` even if it reaches the primary.
  */
 export function isOnlyReplica(member: Member): boolean {
-  return (member.role === "replica" || isReadByTag(member)) &&
-    member.trend?.reachesPrimary !== true;
-}
-
-/** Whether it is a replica that is `foreign` only for its database, and has a tag by which a read can name it. */
-export function isReadByTag({ isOtherDatabase, said: lastReport, endpoint }: Member): boolean {
-  return isOtherDatabase === true && lastReport?.report.role !== "primary" &&
-    Object.keys(endpoint.tags).length > 0;
+  return member.role === "replica" && member.trend?.reachesPrimary !== true;
 }

@@ -6,12 +6,7 @@
  */
 
 import { UsageError } from "../errors.ts";
-import {
-  describeServer,
-  RANK,
-  rankWhenNamed,
-  type ServerDescription,
-} from "../health/server-description.ts";
+import { describeServer, RANK, type ServerDescription } from "../health/server-description.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { Tier } from "./rules/route.ts";
@@ -29,12 +24,10 @@ type Ranking = (
 
 /** Ejection and suspicion count only for reads: a write has no other server. */
 export function rankFor(
-  server: ServerDescription,
-  { id, member }: HealthEndpoint,
+  { rank }: ServerDescription,
+  { id }: HealthEndpoint,
   { tried, work }: RoutingOperation,
 ): number {
-  // Only a read that names it has such a member in its tiers.
-  const rank = member.isOtherDatabase && work === "read" ? rankWhenNamed(server) : server.rank;
   if (rank > RANK.tried) return rank;
   if (tried.includes(id)) return RANK.tried;
   return work === "read" ? rank : RANK.usable;

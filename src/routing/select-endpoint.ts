@@ -14,6 +14,7 @@ import { lacksLag, takesLoneReplica, tiersFor } from "./selection-cache.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isPresumed } from "../topology/presumed-primary.ts";
+import { awaitsComparison } from "../topology/uncompared-database.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
 import { pickBest, rankFor } from "./ranking.ts";
 import { hasOpenedSince, noteChosen, noteWanted } from "../health/record-attempt.ts";
@@ -64,6 +65,7 @@ export function selectHedgeEndpoint(
     const isUnfit = rankFor(server, one, operation) >= RANK.tried ||
       server.reasons.includes("ejected") || server.reasons.includes("unverified") ||
       (!isSilent && server.reasons.includes("not replicating")) ||
+      awaitsComparison(client, one) ||
       (isPresumed(one) && !takesOldRows) || (callsUnknown === true && !isOnlyReplica(one.member));
     return isUnfit ? RANK.unavailable : server.rank;
   });

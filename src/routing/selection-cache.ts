@@ -36,14 +36,11 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
   }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (!bookmark || bookmark.isDropped || work === "write") return tiers;
-  // The session's writes are not in the other database that a read has named.
-  if (tiers[0]?.[0]?.isOtherDatabase) return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, (member) => {
     const { endpoint: { id }, role, said: lastReport } = member;
     const endpoint = client.endpoints.get(id);
     if (!endpoint || (role === "unknown" && !bookmark.check)) return "lacks";
-    if (member.isOtherDatabase) return "has";
     // Also if another server at its address has the bookmark: the call may well reach the late one again.
     if (laggingReplicas.includes(id)) {
       const hasCaughtUp = lastReport !== undefined && lastReport.at > laggedAt &&

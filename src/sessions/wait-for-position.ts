@@ -12,7 +12,7 @@
  *
  * A caller's bookmark needs no other check for such a read: a server that has reached it is of its cluster. The primary
  * is asked in the same way until the bookmark is known to be valid. A bookmark names no database, so a replica whose
- * database has an unexpected name is first compared with the primary. It then serves only a read that names it by a tag.
+ * database has an unexpected name is first compared with the primary.
  *
  * @module
  */
@@ -45,7 +45,6 @@ import { requestCheck } from "../health/probes/requests.ts";
 import { neededForComparison } from "../topology/doubted-database.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 import { mayFollowQuestion } from "../call/selection/check-role.ts";
-import { isNamed } from "../routing/rules/route.ts";
 import { isPureRead } from "../statement/classify.ts";
 
 const BEHIND = "BEHIND";
@@ -147,16 +146,13 @@ function ofPrimary(check: PositionCheck): PositionCheck {
 export function isToAsk(
   endpoint: HealthEndpoint,
   lease: Lease,
-  { scope, scope: { client }, work, pinnedConnection, bookmark, preference }: SessionOperation,
+  { scope, scope: { client }, work, pinnedConnection, bookmark }: SessionOperation,
 ): boolean {
   if (!bookmark || bookmark.isDropped) return false;
   const isPinned = pinnedConnection?.lease !== undefined;
   if (isWriter(endpoint.member)) {
     return !!bookmark.check && !isPinned && !isCurrent(scope, bookmark);
   }
-  if (
-    endpoint.member.isOtherDatabase && isNamed(client.topology.members, endpoint.member, preference)
-  ) return false;
   if (isPinned ? !isLent(endpoint, lease) : work !== "read") return false;
   if (hasNoPosition(endpoint)) {
     return client.runtime.clock.now() < (bookmark.pinnedUntil ?? Infinity);
@@ -215,12 +211,7 @@ function checkOf(
       }
       const needed = neededForComparison(client, endpoint, reported.databaseName);
       for (const one of needed) scope.keep(requestCheck(scope, one));
-      if (needed.length > 0 || endpoint.member.isOtherDatabase) {
-        if (!isNamed(client.topology.members, endpoint.member, operation.preference)) {
-          return behind(endpoint);
-        }
-        if (endpoint.member.isOtherDatabase) return undefined;
-      }
+      if (needed.length > 0 || endpoint.member.isOtherDatabase) return behind(endpoint);
       const timeline = primaryTimeline(client);
       let place = recordPosition(client, endpoint, lease, reported);
       const mayBeNewer = place.lastCommitAt !== undefined && place.timeline < timeline;

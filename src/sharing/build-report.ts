@@ -26,6 +26,7 @@ import type { Member } from "../model/topology.ts";
 import { isInDoubt } from "../topology/rules/lineage.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isManaged } from "../topology/presumed-primary.ts";
+import { databasesToShare } from "../topology/uncompared-database.ts";
 import { isProber } from "./monitor-lease.ts";
 
 /**
@@ -40,6 +41,7 @@ const SILENT_MS = 2_000;
 export function buildReport(client: SharingClient, sharedState: SharedState, now: number): Report {
   const reporter = reporterOf(client, sharedState);
   const decisions = proposedDecisions(client, sharedState);
+  const databases = databasesToShare(client);
   const proposal = {
     after: sharedState.decisionNumber,
     assignment: sharedState.cached?.assignment?.number ?? 0,
@@ -56,10 +58,12 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
     ...(decisions.size > 0 && { proposal }),
     endpoints: [...client.endpoints.values()].map((endpoint) => {
       const decision = decisions.get(endpoint.id);
+      const database = databases.get(endpoint.id);
       const aloneForMs = now - aloneSince(client.topology, endpoint.member);
       return {
         ...endpointReportOf(client, sharedState, endpoint, now),
         ...(decision && { decision: withAge(decision, now) }),
+        ...(database && { database }),
         ...(aloneForMs >= 0 && { aloneForMs }),
         ...(hasMissedWrites(client.topology, endpoint.member) && { lacksWrites: true }),
       };

@@ -11,6 +11,7 @@ import { isManaged } from "../topology/presumed-primary.ts";
 import { findMember, isAlike } from "../topology/rules/members.ts";
 import { RECENT_MS } from "../topology/rules/primary-contest.ts";
 import { aloneSince } from "../topology/rules/sole-primary.ts";
+import { databasesToShare } from "../topology/uncompared-database.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { applyDatabaseBars, barScope } from "./database-bars.ts";
 import type { CachedSnapshot } from "./rules/merge.ts";
@@ -150,7 +151,7 @@ function lacksBar({ bars, entries }: DecisionRecord, id: string, own: Decision):
   return !isSame && own.at > recorded.at;
 }
 
-/** Returns whether the client has something new to tell of the primary. A proposal that was refused waits for the next sync. */
+/** Returns whether the client has something new to tell of the primary or the database. A proposal that was refused waits for the next sync. */
 export function noteProposal(client: SharingClient, sharedState: SharedState): boolean {
   const { topology } = client;
   const decisions = [...proposedDecisions(client, sharedState)].map((
@@ -160,7 +161,10 @@ export function noteProposal(client: SharingClient, sharedState: SharedState): b
   const waitsFor = topology.members.filter((m) =>
     (alone ?? primaryUntil) === undefined && aloneSince(topology, m) < Infinity
   );
-  const news = [...decisions, ...waitsFor.map(({ endpoint }) => endpoint.id)];
+  const databases = [...databasesToShare(client)].filter(([id, database]) =>
+    client.endpoints.get(id)?.storedDatabase !== database
+  );
+  const news = [...decisions, ...waitsFor.map(({ endpoint }) => endpoint.id), ...databases];
   const summary = [sharedState.decisionNumber, ...news].join();
   const isNew = news.length > 0 && summary !== sharedState.lastProposal;
   sharedState.lastProposal = summary;

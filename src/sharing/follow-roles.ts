@@ -51,11 +51,12 @@ export function applyRoles(
     return member?.endpoint.access !== "readOnly";
   });
   const primaries = latestPrimaries(reported);
-  for (const { id, role, phase, openedAt, follows } of cached.endpoints) {
+  for (const { id, role, phase, openedAt, follows, database } of cached.endpoints) {
     const endpoint = client.endpoints.get(id);
     if (!endpoint) continue;
     const downAt = phase === "open" ? openedAt : -Infinity;
-    noteStoredRole(endpoint, { role, isLatestPrimary: primaries.includes(id), downAt, follows });
+    const isLatestPrimary = primaries.includes(id);
+    noteStoredRole(endpoint, { role, isLatestPrimary, downAt, follows, database });
   }
   // A promotion may not be recorded yet, and earlier releases record none.
   const { decision } = client.topology;

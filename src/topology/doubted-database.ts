@@ -17,7 +17,7 @@ export function neededForComparison<E extends TopologyEndpoint>(
   replica: E,
   name: string | undefined,
 ): readonly E[] {
-  if (name === undefined || replica.member.endpoint.access === "readOnly") return [];
+  if (name === undefined) return [];
   const all = [...client.endpoints.values()];
   const primary = all.find(({ member }) => isWriter(member)) ??
     all.find(({ member }) => member.role === "unknown");

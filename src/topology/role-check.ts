@@ -56,15 +56,17 @@ export interface StoredRole {
   /** When its shared circuit opened; `-Infinity`: it is not open. */
   readonly downAt: number;
   readonly follows: FollowedTimeline | undefined;
+  readonly database: string | undefined;
 }
 
 /** What other clients found confirms a primary, or puts it in doubt, by its age. */
 export function noteStoredRole(
   endpoint: TopologyEndpoint,
-  { role, isLatestPrimary, downAt, follows }: StoredRole,
+  { role, isLatestPrimary, downAt, follows, database }: StoredRole,
 ): void {
   const { roleCheck, member: { said: lastReport } } = endpoint;
   endpoint.follows = follows;
+  endpoint.storedDatabase = database;
   roleCheck.storedAt = Math.max(role?.role === "replica" ? role.at : -Infinity, downAt);
   // It outlasts the snapshot: this client's own report of an old primary would displace it there.
   if (role?.role !== "primary") roleCheck.storedTimeline = undefined;

@@ -64,6 +64,10 @@ export interface TopologyEndpoint extends PoolEndpoint {
    * endpoint has answered a probe.
    */
   mayBeOutdated: boolean;
+  /** It gets no call before its database is known to be the right one (`uncompared-database.ts`). */
+  isUncompared: boolean;
+  /** A hash of the database's name that its server has reported to another client. */
+  storedDatabase: string | undefined;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
   /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */

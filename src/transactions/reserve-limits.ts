@@ -6,8 +6,6 @@
 
 import { UsageError } from "../errors.ts";
 import { isBarred } from "../model/role-event.ts";
-import { isReadByTag } from "../model/topology.ts";
-import { isNamed } from "../routing/rules/route.ts";
 import {
   abortedWith,
   cannotHold,
@@ -36,7 +34,7 @@ export function refuseWithoutSessions({ endpoints }: SessionClient): void {
  */
 export function watchLimits(
   scope: SessionScope,
-  { signal, maxDurationMs, onPrimary, preference }: ReserveTerms,
+  { signal, maxDurationMs, onPrimary }: ReserveTerms,
   endpoint: HealthEndpoint,
   end: (loss: Loss, mayWait?: boolean) => void,
 ): () => void {
@@ -55,10 +53,7 @@ export function watchLimits(
   const stopListening = runtime.persistentIO
     ? bus.on("role", ({ endpoint: id, to }) => {
       if (id !== endpoint.id) return;
-      const { topology, settings } = scope.client, { member } = endpoint;
-      const readsOn = !onPrimary && isReadByTag(member) &&
-        isNamed(topology.members, member, preference ?? settings.readPreference);
-      const isOver = (isBarred(to) && !readsOn) || (onPrimary && to === "replica");
+      const isOver = isBarred(to) || (onPrimary && to === "replica");
       if (isOver) end(noLongerPrimary(endpoint), onPrimary);
     })
     : undefined;

@@ -15,7 +15,7 @@ import type { CallClient, MissingFacts, Operation } from "../state.ts";
 import { endpointsOf } from "../../topology/find-endpoints.ts";
 import { suspect } from "../../health/health-state.ts";
 import { noteWanted } from "../../health/record-attempt.ts";
-import { describeServer, RANK, rankWhenNamed } from "../../health/server-description.ts";
+import { describeServer, RANK } from "../../health/server-description.ts";
 import { SILENCE_MS, SILENCE_POLL_MS } from "../../topology/rules/silence-limits.ts";
 import type { WaitEnd } from "../../async/wait.ts";
 import { requestMeasurement } from "../../health/probes/requests.ts";
@@ -149,12 +149,8 @@ function candidates(client: CallClient, { preference, tried, now }: Operation): 
         return phase === "closed" || rank < RANK.down;
       })
   );
-  const rankOf = (one: HealthEndpoint): number => {
-    const server = describeServer(client, one, now);
-    return one.member.isOtherDatabase ? rankWhenNamed(server) : server.rank;
-  };
   const isWell = (one: HealthEndpoint): boolean =>
-    rankOf(one) < RANK.suspect && !tried.includes(one.id) &&
+    describeServer(client, one, now).rank < RANK.suspect && !tried.includes(one.id) &&
     now - (one.measurementFailedAt ?? -Infinity) >= renewalMs(client.settings.probe.intervalMs);
   return [...tiers.map((tier) => tier.filter(isWell)), tiers.flat().filter((one) => !isWell(one))];
 }

@@ -9,6 +9,7 @@ import type { CallClient, Fact, MissingFacts, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { missingMeasurements } from "./measurements.ts";
 import { askAsCaller, missingRole } from "./check-role.ts";
+import { missingComparison, missingForTags } from "./compare-database.ts";
 import { missingConfirmation } from "./confirm-primary.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import { closedUnderway } from "../prepare-operation.ts";
@@ -30,6 +31,9 @@ export function selectServer(
   const isFirst = after === "start" || after === "sharedState";
   if (isFirst && topology.epoch === 0) presumeFor(client, operation);
 
+  missing = operation.preference.tags.length > 0 ? missingForTags(client, operation) : undefined;
+  if (missing) return missing;
+
   // A read does without the measurements that have not come in their time.
   if (after !== "measurements") {
     missing = hooks.beforeSelection?.(client, operation) ?? missingMeasurements(client, operation);
@@ -39,7 +43,9 @@ export function selectServer(
   const chosen = selectEndpoint(client, operation);
   if ("because" in chosen) return withoutEndpoint(client, operation, chosen);
 
-  missing = hooks.checkRecord?.(chosen, operation) ?? missingRole(chosen, operation) ??
+  missing = hooks.checkRecord?.(chosen, operation) ??
+    (chosen.isUncompared ? missingComparison(chosen, operation) : undefined) ??
+    missingRole(chosen, operation) ??
     missingConfirmation(chosen, operation) ??
     (operation.bookmark?.check ? hooks.checkBookmark?.(chosen, operation) : undefined);
   // A call that waits gives its half-open trial back.

@@ -11,10 +11,9 @@
  */
 
 import { amongHosts } from "./hosts.ts";
-import type { Tags } from "../../model/endpoint.ts";
 import type { ReadPreference } from "../../model/read-preference.ts";
-import { isReadByTag, type Member } from "../../model/topology.ts";
-import { byLatency, byTags, hasTags, standbysLast } from "./tiers.ts";
+import type { Member } from "../../model/topology.ts";
+import { byLatency, byTags, standbysLast } from "./tiers.ts";
 
 /** Endpoints that serve a statement equally well. Never empty. */
 export type Tier = readonly Member[];
@@ -31,8 +30,7 @@ export interface Need {
  * The tiers for a need, best first; empty if no member may serve it.
  *
  * Nothing goes to a draining, an `outdated` or a `foreign` member, no write to a `readOnly` and no read to a
- * `writeOnly` one. The exception is a replica of another database of the cluster, for a read that names it by a tag. A
- * member of weight 0 comes after all others that the preference allows.
+ * `writeOnly` one. A member of weight 0 comes after all others that the preference allows.
  *
  * A member of `unknown` role is the last choice:
  * - It serves reads that a replica may serve, after the replicas.
@@ -70,9 +68,8 @@ function readTiers(members: readonly Member[], preference: ReadPreference): read
   // A replica of unknown lag may be hours behind: with `maxLagMs` it comes after all others.
   return maxLagMs === undefined || mode === "primary" ? tiers : [
     ...tiers,
-    ...bySets(
-      members,
-      (m) => isReplica(m) && mayRead(m) && m.load.lagMs === undefined,
+    ...byTags(
+      readers(members, "replica").filter((m) => m.load.lagMs === undefined),
       preference.tags,
     ),
   ];
@@ -83,10 +80,11 @@ function tiersOfMode(members: readonly Member[], preference: ReadPreference): re
   const { mode, tags, latencyWindowMs } = preference;
   if (mode === "primary") return [readers(members, "primary")];
   const isNearest = mode === "nearest";
-  const known = bySets(
-    members,
-    (m) =>
-      (isReplica(m) || (isNearest && m.role === "primary")) && mayRead(m) && isFresh(m, preference),
+  const known = byTags(
+    members.filter((m) =>
+      (m.role === "replica" || (isNearest && m.role === "primary")) && mayRead(m) &&
+      isFresh(m, preference)
+    ),
     tags,
   );
   const tiers = [
@@ -96,44 +94,6 @@ function tiersOfMode(members: readonly Member[], preference: ReadPreference): re
   if (mode === "primaryPreferred") tiers.unshift(readers(members, "primary"));
   if (mode === "secondaryPreferred") tiers.push(readers(members, "primary"));
   return tiers;
-}
-
-/** Whether the preference names the member by a tag, so that it serves the read even if it has another database. */
-export function isNamed(
-  members: readonly Member[],
-  member: Member,
-  preference: ReadPreference,
-): boolean {
-  if (preference.mode === "primary") return false;
-  const others = members.filter((m) => m.endpoint.id !== member.endpoint.id && !m.isOtherDatabase);
-  return preference.tags.some((set) => matchesNone(set, others) && hasTags(member, set));
-}
-
-/** Whether a tag set asks for something that none of the members has. */
-function matchesNone(set: Tags, members: readonly Member[]): boolean {
-  return Object.keys(set).length > 0 && !members.some((m) => hasTags(m, set));
-}
-
-function isReplica(member: Member): boolean {
-  return member.role === "replica" || isReadByTag(member);
-}
-
-/**
- * `byTags` for the members that `suit`. One of another database only counts for a tag set that matches no endpoint of the
- * right database: a tag that they share, such as a region, does not ask for other rows.
- */
-function bySets(
-  members: readonly Member[],
-  suits: (member: Member) => boolean,
-  sets: readonly Tags[],
-): readonly Tier[] {
-  const own = members.filter((m) => !m.isOtherDatabase);
-  const tiers = byTags(own.filter(suits), sets);
-  if (own.length === members.length || sets.length === 0) return tiers;
-  const others = members.filter((m) => m.isOtherDatabase && suits(m));
-  return sets.map((set, at) =>
-    matchesNone(set, own) ? others.filter((m) => hasTags(m, set)) : tiers[at] ?? []
-  );
 }
 
 /** Whether its last measured lag is within `maxLagMs`. */

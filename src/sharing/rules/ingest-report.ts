@@ -71,6 +71,7 @@ function ingestFinding(
   if (word.follows && endpoint.role !== before.role) {
     endpoint = { ...endpoint, follows: word.follows };
   }
+  if (word.database) endpoint = { ...endpoint, database: word.database };
   if (lag) {
     const { agoMs, ...figure } = lag;
     endpoint = { ...endpoint, lag: laterFigure(endpoint.lag, { ...figure, at: now - agoMs }) };

@@ -23,6 +23,7 @@ export interface CachedEndpoint {
   readonly outdated?: boolean | undefined;
   readonly decision?: SharedEndpoint["decision"];
   readonly follows?: SharedEndpoint["follows"];
+  readonly database?: string | undefined;
   readonly answeredAt?: number | undefined;
   readonly calledAt?: number | undefined;
   readonly lacksWrites?: boolean | undefined;

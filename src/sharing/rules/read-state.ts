@@ -18,7 +18,7 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { FOLLOWED, readFailure, readFormat, toReason, toRole, WRITE_COUNTS } from "./read-wire.ts";
+import { FOLLOWED, readDigest, readFailure, readFormat, toReason, toRole, WRITE_COUNTS } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -102,6 +102,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
   },
   outdatedAt: readNumber,
   follows: FOLLOWED,
+  database: readDigest,
   aloneSince: readNumber,
   lacksWrites: readFlag,
   baseline: WRITE_COUNTS,

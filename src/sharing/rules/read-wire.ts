@@ -67,7 +67,8 @@ export function readFailure(value: unknown): string | undefined {
   return typeof value === "string" && /^[\w (),]{1,60}$/.test(value) ? value : undefined;
 }
 
-const readKey = matching(/^\w{1,13}$/);
+/** A hash of `model/digest.ts`. */
+export const readDigest: (value: unknown) => string | undefined = matching(/^\w{1,13}$/);
 const readPhase = matching<SentAlert["phase"]>(/^(firing|resolved)$/);
 
 const CHANGE: Schema<StateChange> = {
@@ -77,7 +78,7 @@ const CHANGE: Schema<StateChange> = {
 };
 
 const SENT_ALERT: Schema<SentAlert> = {
-  key: [readKey, REQUIRED],
+  key: [readDigest, REQUIRED],
   phase: [readPhase, REQUIRED],
   number: [readCount, 0],
   by: [readReporter, REQUIRED],
@@ -146,6 +147,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   outdatedAgoMs: readMs,
   calledAgoMs: readMs,
   follows: FOLLOWED,
+  database: readDigest,
   decision: DECISION,
   aloneForMs: readMs,
   lacksWrites: readFlag,
@@ -169,7 +171,7 @@ export const REPORT: Schema<Omit<Report, "servers">> = {
   looks: readFlag,
   proposal: { after: [readCount, REQUIRED], assignment: [readCount, 0] },
   occasional: readFlag,
-  alert: { key: [readKey, REQUIRED], phase: [readPhase, REQUIRED], after: readCount },
+  alert: { key: [readDigest, REQUIRED], phase: [readPhase, REQUIRED], after: readCount },
   endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT_REPORT, "id"), []],
 };
 
@@ -189,6 +191,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   suspectForMs: readMs,
   outdated: readFlag,
   follows: FOLLOWED,
+  database: readDigest,
   decision: { ...DECISION, number: [readCount, REQUIRED] },
   answeredAgoMs: readMs,
   calledAgoMs: readMs,

@@ -85,6 +85,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
     ...(follows && { follows }),
+    ...(endpoint.database && { database: endpoint.database }),
     ...(decision && { decision: withAge(decision, now) }),
     ...(answeredAt !== undefined && { answeredAgoMs: now - answeredAt }),
     ...(calledAt !== undefined && { calledAgoMs: now - calledAt }),

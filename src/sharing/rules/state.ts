@@ -132,6 +132,8 @@ export interface SharedEndpoint {
   /** When it was found not to follow the primary, unless it has had a role since. */
   readonly outdatedAt?: number;
   readonly follows?: FollowedTimeline;
+  /** A hash of the name of the database to which its address leads. */
+  readonly database?: string;
   /** It is the primary, or is barred (`record-decision.ts`). */
   readonly decision?: Decision & { readonly number: number };
   /** Since when it has been the only running primary, without having been followed. */

@@ -168,7 +168,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
       (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
         one[name] !== was[name]
       ) ||
-      one.follows?.timeline !== was.follows?.timeline ||
+      one.follows?.timeline !== was.follows?.timeline || one.database !== was.database ||
       one.decision !== was.decision || one.aloneSince !== was.aloneSince ||
       (["outdatedAt", "answeredAt", "lacksWrites"] as const).some((name) =>
         (one[name] === undefined) !== (was[name] === undefined)

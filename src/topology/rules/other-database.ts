@@ -96,8 +96,7 @@ function referenceOf(topology: Topology): Member | undefined {
 
 /** Whether the member has to be barred for its database. Without a comparison it keeps its mark. */
 export function isOfOtherDatabase(topology: Topology, member: Member): boolean {
-  const { id, access } = member.endpoint;
-  if (access === "readOnly" || id === topology.databaseReference) return false;
+  if (member.endpoint.id === topology.databaseReference) return false;
   const isMarked = member.isOtherDatabase === true;
   if (!member.database || member.draining) return isMarked;
   if (isForeign(topology, member)) return false;
@@ -119,7 +118,7 @@ function succeedsRemoved(topology: Topology, member: Member): boolean {
 /** Whether a primary may get the role although it has another database than the reference. */
 function mayReplace(topology: Topology, member: Member, reference: Member): boolean {
   const [report, referenceReport] = [reportOf(member), reportOf(reference)];
-  if (report.role !== "primary") return false;
+  if (report.role !== "primary" || member.endpoint.access === "readOnly") return false;
   if (isSameServer(report, referenceReport)) return isCommanded(topology, member);
   if (wasStandby(member)) return false;
   // Without system identifiers it may be another cluster, to which other rules apply.

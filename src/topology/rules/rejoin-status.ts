@@ -9,7 +9,7 @@ import { primaryOf } from "./members.ts";
 import { whyOtherDatabase } from "./other-database.ts";
 import { declaredId } from "../../model/endpoint.ts";
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
-import { isReadByTag, type Member, type Topology } from "../../model/topology.ts";
+import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { isAbandoned } from "./history.ts";
 import { livingPrimary } from "./lineage.ts";
@@ -73,9 +73,8 @@ function statusOf(
   const { epoch } = topology;
   const otherDatabase = whyOtherDatabase(topology, member);
   if (otherDatabase !== undefined) {
-    const sent = isReadByTag(member) ? "Only reads that name it by a tag are" : "Nothing is";
-    const because = `${sent} sent there, because ${otherDatabase}. ` +
-      "Correct the database's name in the URL, or remove the endpoint";
+    const because = `Nothing is sent there, because ${otherDatabase}. ` +
+      "Correct the database's name in the URL, or give that database a client of its own";
     return { state: "foreign", because };
   }
   if (member.role === "foreign") {

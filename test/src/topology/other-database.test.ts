@@ -124,23 +124,32 @@ describe.skipIf(missing)(
           ...options,
         });
 
-      test("serves every kind of read that names it", async () => {
-        using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-        await using db = open();
-        await rolesWithForeign(db);
-        const staging = [{ name: "staging" }];
+      const REFUSAL = {
+        code: "NO_ENDPOINT",
+        executed: "no",
+        message: expect.stringMatching(/name the endpoint "reports".*a client of its own/),
+      };
+
+      test.each<[string, object]>([
+        ["secondaryPreferred", {}],
+        ["secondary", { mode: "secondary" }],
+        ["nearest", { mode: "nearest" }],
+        ["maxLagMs", { maxLagMs: 60_000 }],
+        ["a second tag set", { tags: [{ use: "reports" }, {}] }],
+      ])("refuses every kind of read that names it: %s", async (_, more) => {
+        const readPreference = { ...REPORTS.readPreference, ...more };
         for (
-          const more of [{}, { mode: "secondary" }, { mode: "nearest" }, {
-            maxLagMs: 60_000,
-          }] as const
+          const read of [
+            (db: Holdfast) => run(db),
+            (db: Holdfast) => db.transaction((tx) => tx.query(NAME), { readOnly: true }),
+            (db: Holdfast) => db.reserve({ readOnly: true }),
+            (db: Holdfast) => Readable.from(db.stream(NAME)).toArray(),
+          ]
         ) {
-          const session = db.session({ readPreference: { ...REPORTS.readPreference, ...more } });
-          expect(await run(session)).toBe("reports staging");
-          expect((await session.transaction((tx) => tx.query(NAME), { readOnly: true })).rows)
-            .toEqual(staging);
-          expect(await Readable.from(session.stream(NAME)).toArray()).toEqual(staging);
+          await using db = open({ readPreference });
+          await expect(read(db), "a new client").rejects.toMatchObject(REFUSAL);
+          await expect(read(db), "a warm client").rejects.toMatchObject(REFUSAL);
         }
-        expect(warn.mock.calls.join()).toContain("only the reads that name it by a tag");
       });
 
       test("gets no read without that tag, none by a tag of the right database, and no write", async () => {
@@ -152,49 +161,28 @@ describe.skipIf(missing)(
         expect(await run(db.session(REPORTS), WRITE)).toBe("main shop");
       });
 
-      test.each([true, false])(
-        "serves a session that has written (new client: %s)",
-        async (isNew) => {
-          await using writer = open();
-          await rolesWithForeign(writer);
-          const first = writer.session();
-          await first.query(WRITE);
-          const bookmark = await first.bookmark();
-          await using db = open();
-          const session = (isNew ? db : writer).session({ bookmark });
-          const { rows } = await session.query(NAME, [], REPORTS);
-          expect(rows).toEqual([{ name: "staging" }]);
-          expect(await run(session)).toBe("main shop");
-        },
-      );
-
-      test("serves the new clients of a store", async () => {
+      test("refuses such a read of a session that has written, and of a store's new client", async () => {
         const store = memoryStore();
-        await until(async () => {
-          await using db = open({ store });
-          return await run(db) === "main shop";
-        }, { what: "a stored bar" });
-        await using db = open({ store });
-        expect(await run(db.session(REPORTS))).toBe("reports staging");
-      });
-
-      test("keeps a reserved connection that named it before it was found to be foreign", async () => {
-        await using db = open();
-        await using reserved = await db.reserve({ readOnly: true, ...REPORTS });
-        await rolesWithForeign(db);
-        expect(await run(reserved)).toBe("reports staging");
+        await using writer = open({ store });
+        await rolesWithForeign(writer);
+        const first = writer.session();
+        await first.query(WRITE);
+        const bookmark = await first.bookmark();
+        await using fresh = open();
+        await using ofStore = open({ store });
+        for (const db of [writer, fresh, ofStore]) {
+          await expect(db.session({ bookmark }).query(NAME, [], REPORTS)).rejects
+            .toMatchObject(REFUSAL);
+        }
       });
     });
 
-    test("serves reads if it is declared readOnly", async () => {
+    test("gets no reads if it is declared readOnly", async () => {
       await using db = connect(a.url("shop"), REPLICAS);
-      db.addEndpoint({
-        id: "reports",
-        role: "readOnly",
-        connector: postgres(b.url("staging")),
-      });
-      await db.discover();
-      expect(await run(db)).toBe("reports staging");
+      await run(db);
+      db.addEndpoint({ id: "reports", role: "readOnly", connector: postgres(b.url("staging")) });
+      expect(await run(db)).toBe("db shop");
+      expect(await rolesWithForeign(db)).toEqual(["primary", "foreign"]);
     });
 
     test.each([["staging", "db1 shop"], ["shop", "db2 shop"]])(

@@ -31,6 +31,8 @@ export interface PoolerOptions {
   readonly prepared?: number;
   /** Its `connect_query`, without single quotes. */
   readonly connectQuery?: string;
+  /** Further names, each with the database to which it leads. */
+  readonly aliases?: Readonly<Record<string, string>>;
   /** Other lines of its `[pgbouncer]` section. */
   readonly settings?: Readonly<Record<string, string | number>>;
   /** @default the cluster's primary */
@@ -130,7 +132,11 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
   const onConnect = options.connectQuery ? ` connect_query='${options.connectQuery}'` : "";
-  const databases = `[databases]\n* = host=127.0.0.1 port=${serverPort}${onConnect}\n`;
+  const server = `host=127.0.0.1 port=${serverPort}${onConnect}`;
+  const aliases = Object.entries(options.aliases ?? {}).map(([alias, database]) =>
+    `${alias} = ${server} dbname=${database}\n`
+  );
+  const databases = `[databases]\n${aliases.join("")}* = ${server}\n`;
   writeOwned(join(folder, "ini"), `${databases}[pgbouncer]\n${lines.join("\n")}\n`);
   return await runPooler("pgbouncer", [join(folder, "ini")], { folder, port, node });
 }
