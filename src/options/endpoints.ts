@@ -16,6 +16,8 @@ import type { Connector, ConnectorProblem } from "../ports/connector.ts";
 import type { ConfiguredEndpoint } from "../client/settings.ts";
 import type { Dialect } from "../model/statement.ts";
 import { at, Inspector, type Rule } from "../ports/inspector.ts";
+import type { Member } from "../model/topology.ts";
+import { type ComparedEndpoint, refuseDifferences } from "./differing-options.ts";
 import { RULES } from "./generated/rules.ts";
 
 /** More endpoints than this are a mistake and no replication group. */
@@ -54,6 +56,10 @@ function refuseConflicts(inspector: Inspector, all: readonly ConfiguredEndpoint[
     if (id === "" || endpoints.findIndex((other) => other.id === id) === i) return;
     inspector.refuse(`endpoints[${i}].id`, id, "a unique id");
   });
+  const compared = all.map(({ endpoint: { id }, connector }) => ({ id, connector }));
+  compared.forEach(({ connector }, i) =>
+    refuseDifferences(inspector, `endpoints[${i}]`, connector, compared.slice(0, i))
+  );
   const primaries = endpoints.filter((one) => one.role === "primary" && one.access === "readWrite");
   if (primaries.length > 1) {
     const value = `${primaries.length} primaries (${primaries.map(({ id }) => id).join(", ")})`;
@@ -130,7 +136,7 @@ function readConnector(inspector: Inspector, path: string, value: unknown): Conn
 export function readAddedEndpoint(
   options: unknown,
   { endpoints, dialect }: {
-    readonly endpoints: ReadonlyMap<string, unknown>;
+    readonly endpoints: ReadonlyMap<string, ComparedEndpoint & { readonly member: Member }>;
     readonly dialect: Dialect;
   },
 ): ConfiguredEndpoint {
@@ -143,6 +149,9 @@ export function readAddedEndpoint(
   if (added.connector?.dialect !== dialect) {
     inspector.refuse("endpoint.connector", added.connector?.dialect, dialect);
   }
+  const staying = [...endpoints.values()].filter(({ member }) => !member.draining)
+    .map((one) => ({ id: declaredId(one.id), connector: one.connector }));
+  refuseDifferences(inspector, "endpoint", added.connector, staying);
   inspector.finish();
   return added;
 }

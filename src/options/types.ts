@@ -356,7 +356,7 @@ export interface HoldfastOptions {
   readonly observer?: Observer;
   /**
    * Whether `console.warn` gets one line when a server or the store fails, and one when it is back. `false` also
-   * turns off the client's warnings of mistakes, such as servers that differ in `transform`.
+   * turns off the client's warnings of mistakes.
    * @default {true, unless `observer` or a listener receives every event}
    */
   readonly warnings?: boolean;

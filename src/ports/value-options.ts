@@ -13,7 +13,10 @@ export interface ValueOption {
   readonly effect?: unknown;
 }
 
-/** @internal The options by name. One that is absent is unknown, and is not compared. */
+/**
+ * @internal The options by name. One that is absent is unknown, and is not compared. But if a group such as `connection` is
+ * present, its absent members, such as `connection.role`, have their defaults.
+ */
 export type ValueOptionsByName = Readonly<Record<string, ValueOption>>;
 
 /** @internal An option that is accepted, but has no effect. */
@@ -30,8 +33,16 @@ export function valueOption(value: unknown): ValueOption {
   return { form: value === undefined ? "default" : "value", value, effect: value };
 }
 
-/** Whether two connectors give the same values, as far as their options show it. */
-export function haveSameEffect(a: ValueOption, b: ValueOption): boolean {
+/** The names of the options by which two connectors give other values. */
+export function differingOptions(a: ValueOptionsByName, b: ValueOptionsByName): string[] {
+  return Object.keys({ ...a, ...b }).filter((name) => {
+    const [group = ""] = name.split(".");
+    const [one, other] = [a[name] ?? a[group], b[name] ?? b[group]];
+    return one !== undefined && other !== undefined && !haveSameEffect(one, other);
+  });
+}
+
+function haveSameEffect(a: ValueOption, b: ValueOption): boolean {
   return a.form === b.form ? isSameValue(a.value, b.value) : isSameValue(a.effect, b.effect);
 }
 
@@ -41,9 +52,23 @@ const MAX_DEPTH = 6;
 /** Compares objects by their members and functions by their source, because each server may have its own literal. */
 export function isSameValue(a: unknown, b: unknown, depth: number = MAX_DEPTH): boolean {
   if (Object.is(a, b) || depth === 0) return true;
-  if (typeof a === "function" && typeof b === "function") return String(a) === String(b);
+  if (typeof a === "function" && typeof b === "function") return sourceOf(a) === sourceOf(b);
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   return Object.keys({ ...a, ...b }).every((key) =>
     isSameValue(Reflect.get(a, key), Reflect.get(b, key), depth - 1)
   );
+}
+
+/** A function's source without its layout and the names of its parameters, which a formatter or a minifier chooses. */
+function sourceOf(fn: object): string {
+  const source = String(fn);
+  // A built-in function shows only its name.
+  if (source.includes("[native code]")) return source;
+  const tokens: string[] = source.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\.?[\w$]+|=>|\S/g) ?? [];
+  const end = tokens.findIndex((token) => token === ")" || token === "=>");
+  const head = tokens.slice(0, end);
+  const parameters = head.slice(head.indexOf("(") + 1).filter((token) => /^[\w$]/.test(token));
+  const body = tokens.slice(end + 1).filter((token, at) => at > 0 || token !== "=>");
+  return body.map((token) => parameters.includes(token) ? `#${parameters.indexOf(token)}` : token)
+    .join(" ");
 }

@@ -6,7 +6,7 @@
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
-import { customTypes } from "../../shared/postgres/config/value-options.ts";
+import { customTypes, settingOptions } from "../../shared/postgres/config/value-options.ts";
 import { valueOption, type ValueOptionsByName } from "../../../src/ports/value-options.ts";
 import { isLoopback } from "../../shared/web/loopback.ts";
 import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
@@ -181,7 +181,10 @@ function targetOf(
     webSocket: options.webSocket,
     timestamp: options.timestamp,
     types: options.timestamp === "utc" ? typesInUtc(options.types) : options.types,
-    valueOptions: () => valueOptionsOf(options),
+    valueOptions: () => ({
+      ...valueOptionsOf(options),
+      ...settingOptions({ options: url.get("options") ?? "" }),
+    }),
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);

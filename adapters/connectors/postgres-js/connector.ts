@@ -39,6 +39,7 @@ import { pause } from "../../shared/web/wait.ts";
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
 export function connectorOver(target: PostgresJsTarget): Connector {
   const problems = problemsOf(target);
+  const serverAddress = problems.length > 0 ? undefined : serverAddressOf(target);
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -54,17 +55,12 @@ export function connectorOver(target: PostgresJsTarget): Connector {
       const transform = transformOf(target.options);
       return parseStoredRows({ types, timestamp, transform }, stored, options);
     },
-    // The URL's query may have further settings.
-    valueOptions: () =>
-      valueOptionsOf(
-        target.options,
-        target.url?.includes("?") ? undefined : { ...target.options.connection },
-      ),
+    valueOptions: () => valueOptionsOf(target.options, serverAddress?.startup?.()),
     ignoredOptions: ignoredPartsOf(target.options.transform),
     mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
-    serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),
+    serverAddress,
     renew: () => connectorOver(target),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };

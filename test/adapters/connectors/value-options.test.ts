@@ -1,5 +1,6 @@
-/** The options that shape values: given once to `connect`, and the warnings about them. */
+/** The options that shape values: given once to `connect`, and refused where the servers differ in them. */
 
+import { runInNewContext } from "node:vm";
 import postgresPackage from "postgres";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { connect as connectNeon, neon } from "../../../adapters/connectors/neon/mod.ts";
@@ -173,6 +174,9 @@ describe("connect() refuses a value option that it cannot apply", () => {
 
 describe("endpoints that differ in a value option", () => {
   const pool = { by: { getByName() {} }, endpoint: "shop" } as never;
+  // The test's own functions would be reformatted before they run.
+  const compiled = (source: string) => runInNewContext(source) as (name: string) => string;
+  const joining = (gap: string) => compiled(`(name) => name + "${gap}"`);
 
   test.each<[string, () => Connector[]]>([
     ["transform", () => [own({ transform: "camel" }), own(), own()]],
@@ -191,11 +195,24 @@ describe("endpoints that differ in a value option", () => {
     ],
     ["connection.timezone", () => [own({ connection: { TimeZone: "Asia/Tokyo" } }), own()]],
     ["cast", () => [planetscale({ url: MYSQL, cast: String }), planetscale(MYSQL)]],
-  ])("get one warning that names %s (%#)", async (name, connectors) => {
-    const [line, ...more] = await warningsOf(connectors());
-    expect(line).toContain(`endpoints "e0" and "e1" differ in the option ${name}`);
-    expect(line).toContain(`connect([primary, replica], { ${name.split(".")[0]} })`);
-    expect(more).toEqual([]);
+    ["connection.search_path", () => [postgres(`${URL}?search_path=acme`), own()]],
+    ["connection.search_path", () => [own(), postgres(`${URL}?options=-c%20search_path%3Dacme`)]],
+    ["connection.search_path", () => [postgresJs(`${URL}?search_path=acme`), postgresJs(URL)]],
+    ["connection.search_path", () => [atNeon({ url: `${URL}?options=--search-path%3Da` }), atNeon()]],
+    [
+      "connection.search_path",
+      () => ['"Acme"', "Acme"].map((schema) => own({ connection: { search_path: schema } })),
+    ],
+    ["connection.role", () => [pooled(own({ connection: { role: "acme" } }), pool), own()]],
+    ["connection.app.tenant", () => [1, 2].map((id) => own({ connection: { "app.tenant": id } }))],
+    ["transform", () => [" ", "  "].map((gap) => own({ transform: { column: joining(gap) } }))],
+  ])("are refused with the name %s (%#)", (name, connectors) => {
+    const endpoints = connectors().map(endpointOf);
+    expect(problemsOf(() => createHoldfast({ endpoints, warnings: false }))[0]).toEqual({
+      path: `endpoints[1].connector.${name}`,
+      value: 'not the same as at the endpoint "e0"',
+      allowed: expect.stringContaining(`connect([primary, replica], { ${name.split(".")[0]} })`),
+    });
   });
 
   test.each<[string, () => Connector[]]>([
@@ -228,35 +245,44 @@ describe("endpoints that differ in a value option", () => {
       own({ connection: { TimeZone: "utc", statement_timeout: 1 } }),
       postgres(`${URL}?options=-c%20timezone%3DUTC`),
     ]],
+    ["a function in another layout", () => [
+      own({ transform: { column: compiled("(name) =>\n  name.trim()") } }),
+      own({ transform: { column: compiled("n=>n.trim()") } }),
+    ]],
+    ["one search_path in each form", () => [
+      postgres(`${URL}?search_path=acme,public`),
+      postgresJs(URL, { connection: { search_path: '"acme", Public' } }),
+      atNeon({ url: `${URL}?options=endpoint%3Dep-a%20-csearch_path%3Dacme,public` }),
+    ]],
+    ["another login, and settings for one server", () => [
+      own({ connection: { default_transaction_isolation: "serializable" } }),
+      postgres(URL.replace("app", "reader"), {
+        applicationName: "reports",
+        statementTimeoutMs: 60_000,
+        connection: {
+          default_transaction_read_only: "on",
+          work_mem: "1GB",
+          "auto_explain.log_min_duration": 0,
+        },
+      }),
+    ]],
     ["a connector whose options are unknown", () => [own({ transform: "camel" }), scripted()]],
-  ])("get no warning for %s", async (_, connectors) => {
+  ])("are accepted with %s", async (_, connectors) => {
     expect(await warningsOf(connectors())).toEqual([]);
   });
 
-  test("get it beside an observer, but not with warnings: false", async () => {
-    const connectors = [own({ transform: "camel" }), own()];
-    expect(await warningsOf(connectors, { warnings: false })).toEqual([]);
-    expect(await warningsOf(connectors, { observer() {} })).toHaveLength(1);
+  test("are refused by connect(), which names the target and shows no value", () => {
+    const connecting = () => connect([`${URL}?options=-c%20role%3Dacme`, URL]);
+    expect(connecting).toThrow("connection.role in connect([…])[1]");
+    expect(connecting).not.toThrow("acme");
   });
 
-  test("get it if one replaces another before the first call", async () => {
-    const lines = watchWarnings();
-    await using db = createHoldfast({ endpoints: [endpointOf(own({ transform: "camel" }), 0)] });
-    db.addEndpoint(endpointOf(own(), 1));
-    await db.removeEndpoint("e0");
-    expect(lines).toEqual([expect.stringContaining("differ in the option transform")]);
-  });
-
-  test("get it once if they are added later", async () => {
-    const lines = watchWarnings();
+  test("are refused by addEndpoint(), which then adds nothing", async () => {
     await using db = createHoldfast({ endpoints: [endpointOf(own({ timestamp: "utc" }), 0)] });
-    await db.query("select 1");
     db.addEndpoint(endpointOf(own({ timestamp: "utc" }), 1));
-    expect(lines).toEqual([]);
-    for (const index of [2, 3]) db.addEndpoint(endpointOf(own(), index));
-    expect(lines).toEqual([
-      expect.stringContaining('"e0" and "e2" differ in the option timestamp'),
-    ]);
+    expect(refusedPaths(() => db.addEndpoint(endpointOf(own(), 2))))
+      .toEqual(["endpoint.connector.timestamp"]);
+    expect(db.stats().endpoints).toHaveLength(2);
   });
 });
 

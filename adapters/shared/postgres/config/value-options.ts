@@ -16,6 +16,7 @@ import {
   type TransformFunctions,
   type TransformOption,
 } from "../types/transform.ts";
+import { readCommandLine } from "./command-line.ts";
 import type { CustomType } from "../types/type-map.ts";
 
 /** The options in the format of postgres.js, which `holdfast/postgres` shares. */
@@ -62,18 +63,52 @@ function transformOption(given: TransformOption | undefined): ValueOption {
   return { form: "functions", value: transform, effect: caseOf(transform) ?? "custom" };
 }
 
-/** The session's settings by which the server reads and writes dates and intervals. */
-const SETTINGS = ["timezone", "datestyle", "intervalstyle"];
+/** The settings that decide rights, which tables a name means, or how values are written. */
+const SETTINGS: ReadonlySet<string> = new Set([
+  "role",
+  "session_authorization",
+  "row_security",
+  "search_path",
+  "timezone",
+  "datestyle",
+  "intervalstyle",
+  "lc_monetary",
+  "lc_numeric",
+  "lc_time",
+  "default_text_search_config",
+  "standard_conforming_strings",
+  "transform_null_equals",
+  "array_nulls",
+]);
 
-function settingOptions(startup: object): ValueOptionsByName {
-  const settings = new Map(
-    Object.entries(startup).map(([name, text]) => [name.toLowerCase(), `${text}`.toLowerCase()]),
-  );
-  // A setting in the command line `options` counts as unknown.
-  const known = SETTINGS.filter((name) => !settings.get("options")?.includes(name));
-  return Object.fromEntries(
-    known.map((name) => [`connection.${name}`, valueOption(settings.get(name))]),
-  );
+/**
+ * A name with a dot is the application's own, such as `app.tenant`, on which a policy may depend.
+ * These prefixes belong to extensions, whose settings tune or observe one server.
+ */
+const OF_EXTENSION =
+  /^(?:auto_explain|pg_\w+|pgaudit|plpgsql|hnsw|ivfflat|diskann|neon|citus|timescaledb|rds|apg_\w+|_pq_)\./;
+
+/** The options for the settings that are sent at login. The server applies the command line `options` first. */
+export function settingOptions(startup: object): ValueOptionsByName {
+  const { settings } = readCommandLine(String(Reflect.get(startup, "options") ?? ""));
+  const options: Record<string, ValueOption> = { connection: valueOption(undefined) };
+  for (const [written, value] of [...settings, ...Object.entries(startup)]) {
+    const name = written.toLowerCase();
+    const isCompared = SETTINGS.has(name) || (name.includes(".") && !OF_EXTENSION.test(name));
+    if (!isCompared || value === undefined) continue;
+    options[`connection.${name}`] = valueOption(normalForm(name, String(value)));
+  }
+  return options;
+}
+
+/** One spelling for the values that mean the same. */
+function normalForm(name: string, value: string): string {
+  if (name === "search_path") {
+    const schemas = value.match(/"(?:[^"]|"")*"|[^\s,]+/g) ?? [];
+    return schemas.map((one) => one.startsWith('"') ? one : `"${one.toLowerCase()}"`).join();
+  }
+  const isExact = name.includes(".") || name === "role" || name === "session_authorization";
+  return isExact ? value : value.toLowerCase().replaceAll(/\s|^etc\//g, "");
 }
 
 /** The parts of a transform of postgres.js that apply to statements. holdfast builds those without its connector. */
