@@ -6,6 +6,7 @@
  */
 
 import { UsageError } from "./errors.ts";
+import { refuseOptions } from "./ports/inspector.ts";
 import type { Holdfast } from "./holdfast.ts";
 import { type Row, withCount } from "./model/result.ts";
 import { hasTenantOf, tenantNames } from "./model/session-settings.ts";
@@ -63,6 +64,10 @@ export function lazySql(db: Holdfast | Session | Transaction | ReservedConnectio
       "lazySql() takes a client, a session, a transaction or a reserved connection of holdfast: lazySql(connect(url))",
     );
   }
+  refuseOptions(
+    arguments[1],
+    "none. Give them to connect(), or pass a session: lazySql(db.session(options))",
+  );
   const tag = <T>(strings: TemplateStringsArray, ...values: readonly unknown[]): LazyStatement<T> =>
     new Statement(template(strings, ...values), db, countedRows<T>);
   return Object.assign(tag, sql as Pick<SqlTag, keyof SqlTag>, reportingHelpers(ownerOf(db)));

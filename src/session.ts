@@ -35,6 +35,7 @@ import { SessionReads } from "./dispatch/session-reads.ts";
 import { sessionOwner } from "./dispatch/session-terms.ts";
 import { type BatchResults, type BatchStatements, readBatch } from "./options/batch.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
+import { refuseOptions } from "./ports/inspector.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
 import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
@@ -258,13 +259,16 @@ export class Session implements AsyncDisposable {
   ): Promise<T>;
   async reserve<T>(
     first: ReserveOptions | ((connection: ReservedConnection) => Promise<T>) = {},
-    second: ReserveOptions = {},
+    second: ReserveOptions = NO_OPTIONS,
   ): Promise<T | ReservedConnection> {
     if (!(this instanceof Session)) refuseDetached();
     if (this.#client.deferredCalls > 0) {
       return await deferCall(this.#client, () => this.reserve<T>(first as never, second));
     }
     const [work, options] = typeof first === "function" ? [first, second] : [undefined, first];
+    if (work === undefined && second !== NO_OPTIONS) {
+      refuseOptions(second, "the function first: reserve(work, options)");
+    }
     const terms = this.#reserveTerms(options);
     const ready = this.#begin(terms);
     if (ready !== undefined) await ready;

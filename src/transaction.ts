@@ -13,6 +13,7 @@ import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, driverOptions, type StatementOptions } from "./options/call.ts";
 import { STATEMENT_KEYS } from "./options/generated/keys.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
+import { refuseOptions } from "./ports/inspector.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
 import type { SessionOwner } from "./sessions/state.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
@@ -127,6 +128,10 @@ export class Transaction {
    */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof Transaction)) refuseDetached();
+    refuseOptions(
+      arguments[1],
+      "none. A savepoint has the options, role and settings of its transaction",
+    );
     const open = this.#open, { client } = open;
     const tx = forLater(this, this.#open, this.#owner);
     const ended = client.deferredCalls > 0

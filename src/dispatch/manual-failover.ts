@@ -18,7 +18,7 @@ import {
 } from "../failover/switchover.ts";
 import { FailoverError, UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
-import { show } from "../ports/inspector.ts";
+import { Inspector, show } from "../ports/inspector.ts";
 import type { ClientState } from "../client/client-state.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -35,6 +35,10 @@ export async function changePrimary(
   to: string,
   options: ChangeOptions,
 ): Promise<FailoverReport> {
+  const inspector = new Inspector();
+  const { isFailback: _, ...given } = inspector.record("options", options);
+  inspector.onlyKnown("options", given, ["timeoutMs"]);
+  inspector.finish();
   if (from === to) throw new UsageError(`A failover needs two endpoints; both are ${show(from)}`);
   const target = endpointOf(client, to);
   if (target.member.endpoint.access === "readOnly") {

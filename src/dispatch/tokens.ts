@@ -6,7 +6,7 @@
 
 import { explained, isQueryError, notPrepared } from "../exactly-once/token-error.ts";
 import type { RawRow, Result, Row } from "../model/result.ts";
-import { Inspector } from "../ports/inspector.ts";
+import { Inspector, refuseOptions } from "../ports/inspector.ts";
 import {
   type PresentColumn,
   tokenTableQuestion,
@@ -63,6 +63,7 @@ export class Tokens {
    * by migrations, use `tokenTableSql()` there instead.
    */
   async prepare(): Promise<void> {
+    refuseOptions(arguments[0], "none. The table is an option of the client: tokens: { table }");
     const { dialect, settings: { tokens: { table } } } = this.#client;
     const question = tokenTableQuestion(dialect, table);
     for (let tries = 1;; tries++) {
@@ -97,8 +98,10 @@ export class Tokens {
   }
 
   /** Deletes old tokens in small batches, and returns the number deleted. */
-  async prune({ olderThanMs, limit = Infinity }: PruneOptions): Promise<number> {
+  async prune(options: PruneOptions): Promise<number> {
+    const { olderThanMs, limit = Infinity } = options;
     const inspector = new Inspector();
+    inspector.onlyKnown("options", { ...options }, ["olderThanMs", "limit"]);
     if (!(olderThanMs >= 0 && olderThanMs <= Number.MAX_SAFE_INTEGER)) {
       inspector.refuse("options.olderThanMs", olderThanMs, "0 or more milliseconds");
     }

@@ -9,6 +9,7 @@ import type { Holdfast } from "../holdfast.ts";
 import type { RoleName } from "../model/endpoint.ts";
 import type { QueryType } from "../model/statement.ts";
 import type { Result, Row } from "../model/result.ts";
+import { Inspector, refuseOptions } from "../ports/inspector.ts";
 import { alertMetricsOf } from "../observability/rules/alert-metrics.ts";
 import type {
   BalanceOptions,
@@ -58,6 +59,10 @@ export class AvailabilitySystemBuilder {
   readonly #endpoints: EndpointOptions[] = [];
   #options: Omit<HoldfastOptions, "endpoints"> = {};
 
+  constructor() {
+    refuseOptions(arguments[0], "none. Use withOptions(options)");
+  }
+
   /** Sets the load balancing strategy. @default {"p2c"} */
   withLoadBalancingStrategy(balance: BalanceOptions): this {
     this.#options = { ...this.#options, balance };
@@ -78,6 +83,11 @@ export class AvailabilitySystemBuilder {
 
   /** Sets all other options: circuit breaker, pool, health checks and so on. */
   withOptions(options: FurtherOptions): this {
+    const inspector = new Inspector();
+    if ("endpoints" in inspector.record("options", options)) {
+      inspector.add("options.endpoints", "a misplaced option", "addDatabaseEndpoint(endpoint)");
+    }
+    inspector.finish();
     this.#options = { ...this.#options, ...options };
     return this;
   }
@@ -116,6 +126,8 @@ export interface SystemStats {
   readonly endpointsByRole: Readonly<Record<string, number>>;
 }
 
+const NO_CALL_OPTIONS = "none. Use system.holdfast.query(sql, params, options)";
+
 /** What an {@link AvailabilitySystemBuilder} builds. */
 export class AvailabilitySystem implements AsyncDisposable {
   /** The same client with holdfast's own methods. */
@@ -135,6 +147,7 @@ export class AvailabilitySystem implements AsyncDisposable {
     params: readonly unknown[] = [],
     queryType: QueryType = "select",
   ): Promise<Result<R>> {
+    refuseOptions(arguments[3] ?? queryType, NO_CALL_OPTIONS);
     return queryType === "select"
       ? this.holdfast.query<R>(sql, params)
       : this.holdfast.execute<R>(sql, params);
@@ -142,6 +155,7 @@ export class AvailabilitySystem implements AsyncDisposable {
 
   /** Runs a command on the primary. */
   executeCommand<R = Row>(sql: string, params: readonly unknown[] = []): Promise<Result<R>> {
+    refuseOptions(arguments[2], NO_CALL_OPTIONS);
     return this.holdfast.execute<R>(sql, params);
   }
 

@@ -10,8 +10,9 @@ import { LISTED } from "../model/endpoint.ts";
 import { quietly } from "../model/quietly.ts";
 import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
 import type { Connector } from "../ports/connector.ts";
-import { show } from "../ports/inspector.ts";
+import { Inspector, show, withInherited } from "../ports/inspector.ts";
 import { selectsReplica } from "../topology/presumed-primary.ts";
+import { RULES } from "../options/generated/rules.ts";
 import { resolveOptions } from "../options/resolve.ts";
 import { ALL } from "./all-capabilities.ts";
 import { connectError, type OptionNames, ownOptionsOf, targetPath } from "./connect-problems.ts";
@@ -57,7 +58,13 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
         "For several URLs, use connect([primary, replica])",
     );
   }
-  const { deferUrlCheck, ...others } = options;
+  const inspector = new Inspector();
+  inspector.record("options", options);
+  inspector.finish();
+  const { deferUrlCheck, ...others } = withInherited(options, [
+    "deferUrlCheck",
+    ...Object.keys(RULES[""]),
+  ]);
   for (const name of ownOptionsOf(driver)) Reflect.deleteProperty(others, name);
   const hasConnector = [target].flat().some((one) => one && isConnector(one));
   const { values, problems: ofValues } = readValues(driver.values, options, hasConnector);

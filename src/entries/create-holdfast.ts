@@ -5,6 +5,7 @@
  */
 
 import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
+import { refuseOptions } from "../ports/inspector.ts";
 import { ALL } from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
 import { Holdfast } from "../holdfast.ts";
@@ -42,6 +43,7 @@ import type { Runtime } from "../ports/runtime.ts";
  * ```
  */
 export function createHoldfast(options: HoldfastOptions): Holdfast {
+  refuseOptions(arguments[1], "one object: createHoldfast({ endpoints, …options })");
   return createHoldfastOn(runtimeHere(), options);
 }
 

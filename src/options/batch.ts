@@ -10,6 +10,7 @@ import type { Result } from "../model/result.ts";
 import { kindOf, show } from "../ports/inspector.ts";
 import type { TypedFragment } from "../statement/sql-tag.ts";
 import type { SessionOwner } from "../sessions/state.ts";
+import { BATCH_KEYS, QUERY_KEYS, SESSION_KEYS } from "./generated/keys.ts";
 import { readSql, type Sql } from "./statement.ts";
 
 /**
@@ -56,9 +57,26 @@ export function readBatch(
   // `map` would skip a hole in the list.
   return Array.from(
     statements,
-    (one: BatchStatement) =>
-      isBound(one) ? readSql(sender, one.text, one.params) : readSql(sender, one, undefined),
+    (one: BatchStatement, index) => {
+      if (!isBound(one)) return readSql(sender, one, undefined);
+      for (const key in one) if (key !== "text" && key !== "params") refuseOption(one, key, index);
+      return readSql(sender, one.text, one.params);
+    },
   );
+}
+
+/** Other keys are the application's own, such as the name of a migration. */
+function refuseOption(statement: object, key: string, index: number): void {
+  const isOption = [["values"], QUERY_KEYS, BATCH_KEYS, SESSION_KEYS].some((keys) =>
+    keys.includes(key)
+  );
+  if (!isOption || Reflect.get(statement, key) === undefined) return;
+  throw new OptionError([{
+    path: `statements[${index}].${key}`,
+    value: "a misplaced option",
+    allowed:
+      "only { text, params }. Give options to the whole batch, and a role or settings to a session",
+  }]);
 }
 
 function isBound(one: BatchStatement): one is Exclude<BatchStatement, Sql> {

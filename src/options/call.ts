@@ -228,6 +228,17 @@ export const NO_OPTIONS: Readonly<Record<string, never>> = {};
 const INTENTS: readonly Intent[] = ["read", "write", "transaction", "ddl", "session", "unknown"];
 const ISOLATIONS: readonly Isolation[] = ["read committed", "repeatable read", "serializable"];
 
+const FLAGS = [
+  "raw",
+  "prepare",
+  "withoutTenant",
+  "exactlyOnce",
+  "readOnly",
+  "deferrable",
+  "idempotent",
+  "bulk",
+] as const;
+
 type AnyOptions = QueryOptions & TransactionOptions & SessionOptions & BatchOptions;
 
 /** Checks options. Throws one `OptionError` with every problem. */
@@ -266,9 +277,11 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse("options.waitUntil", waitUntil, "a function without the ctx option");
   }
   if (hedge !== undefined) readHedge(inspector, hedge, "options.hedge");
-  refuseFlag(inspector, "raw", given["raw"]);
-  refuseFlag(inspector, "prepare", given["prepare"]);
-  refuseFlag(inspector, "withoutTenant", given["withoutTenant"]);
+  for (const name of FLAGS) {
+    if (given[name] !== undefined && typeof given[name] !== "boolean") {
+      inspector.refuse(`options.${name}`, given[name], "true or false");
+    }
+  }
   if (rowMode !== undefined) inspector.word("options.rowMode", rowMode, ["object", "array"]);
   if (onResult !== undefined && typeof onResult !== "function") {
     inspector.refuse("options.onResult", onResult, "a function");
@@ -290,17 +303,10 @@ export function driverOptions(given: QueryOptions): DriverOptions | undefined {
   return options;
 }
 
-function refuseFlag(inspector: Inspector, name: string, value: unknown): void {
-  if (value !== undefined && typeof value !== "boolean") {
-    inspector.refuse(`options.${name}`, value, "true or false");
-  }
-}
-
 const WITH_KEY = "no value without options.idempotencyKey";
 
 function refuseToken(inspector: Inspector, given: AnyOptions): void {
   const { exactlyOnce, idempotencyKey, request, onReplay } = given;
-  refuseFlag(inspector, "exactlyOnce", exactlyOnce);
   if (onReplay !== undefined && typeof onReplay !== "function") {
     inspector.refuse("options.onReplay", onReplay, "a function");
   }

@@ -27,6 +27,9 @@ export function readPreference(
     RULES.readPreference,
   );
   const { mode = "primary", tags, latencyWindowMs, maxLagMs } = given;
+  if (given.mode === undefined && tags !== undefined) {
+    inspector.add(`${path}.mode`, "none", 'a mode beside tags, such as "secondaryPreferred"');
+  }
   const word = inspector.word(isObject ? `${path}.mode` : path, mode, MODE_WORDS);
   return {
     mode: (word?.replace("replica", "secondary") ?? "primary") as ReadPreference["mode"],

@@ -6,6 +6,7 @@
 
 import { messageOf } from "../model/failure.ts";
 import { UsageError } from "../errors.ts";
+import { withInherited } from "../ports/inspector.ts";
 import { type HandedBookmark, readBookmark } from "./bookmark.ts";
 import { checkedOptions, type SessionDefaults, type SessionOptions } from "./call.ts";
 import { SESSION_KEYS } from "./generated/keys.ts";
@@ -29,10 +30,8 @@ export function readSession(options: SessionOptions): ReadSession {
       "A session was given the execution context itself: pass it as an option, { ctx }",
     );
   }
-  const { ctx, waitUntil: given, bookmark, ...plain } = checkedOptions(
-    options,
-    SESSION_KEYS,
-  ) as SessionOptions;
+  checkedOptions(options, SESSION_KEYS);
+  const { ctx, waitUntil: given, bookmark, ...plain } = withInherited(options, SESSION_KEYS);
   const defaults = bookmark === undefined || bookmark === null
     ? plain
     : { ...plain, handed: readBookmark(bookmark) };

@@ -57,10 +57,14 @@ export class Inspector {
   /** The value as a plain object. If it is none, adds a problem and returns an empty object. */
   record(path: string, value: unknown): Readonly<Record<string, unknown>> {
     if (value === undefined) return {};
-    if (typeof value === "object" && value !== null && !Array.isArray(value)) {
-      return value as Record<string, unknown>;
-    }
-    this.refuse(path, value, "an object");
+    if (typeof value !== "object" || value === null || Array.isArray(value)) {
+      this.refuse(path, value, "an object");
+    } else if ("then" in value && typeof value.then === "function") {
+      // These have no keys of their own, and would pass for no options.
+      this.add(path, "a promise", "an object. Is an await missing?");
+    } else if (Symbol.iterator in value || "searchParams" in value) {
+      this.add(path, "a collection or a URL", "a plain object");
+    } else return value as Record<string, unknown>;
     return {};
   }
 
@@ -116,6 +120,20 @@ export class Inspector {
   finish(): void {
     if (this.problems.length > 0) throw capture(new OptionError(this.problems));
   }
+}
+
+/** Throws if a function that takes no options was given some. `allowed` says where they belong. */
+export function refuseOptions(given: unknown, allowed: string): void {
+  // `map` and `forEach` pass an index.
+  if (Object(given) !== given) return;
+  throw capture(new OptionError([{ path: "options", value: kindOf(given), allowed }]));
+}
+
+/** The options in a form that can be spread without losing those of their class, such as a getter for the role. */
+export function withInherited<T extends object>(options: T, keys: readonly string[]): T {
+  if (Object.getPrototypeOf(options) === Object.prototype) return options;
+  const known = keys.filter((key) => key in options).map((key) => [key, Reflect.get(options, key)]);
+  return { ...options, ...Object.fromEntries(known) };
 }
 
 /** Whether the rule allows the value. */

@@ -64,7 +64,8 @@ function sourceOf(fn: object): string {
   const source = String(fn);
   // A built-in function shows only its name.
   if (source.includes("[native code]")) return source;
-  const tokens: string[] = source.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\.?[\w$]+|=>|\S/g) ?? [];
+  const tokens: string[] = source.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\.?[\w$]+|=>|\S/g) ??
+    [];
   const end = tokens.findIndex((token) => token === ")" || token === "=>");
   const head = tokens.slice(0, end);
   const parameters = head.slice(head.indexOf("(") + 1).filter((token) => /^[\w$]/.test(token));

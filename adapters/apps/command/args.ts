@@ -72,6 +72,9 @@ export function readArgs(args: readonly string[]): CommandLine {
   if (!isDoctor && (values.processes !== undefined || values.pool !== undefined)) {
     throw argumentError("--processes and --pool apply only to doctor");
   }
+  if (subcommand.name === "doctor" && (values.url ?? values["token-file"]) !== undefined) {
+    throw argumentError("--url and --token-file are for the HTTP API. Write holdfast doctor <url>");
+  }
   return {
     subcommand,
     url: values.url,

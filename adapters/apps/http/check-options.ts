@@ -15,7 +15,10 @@ const RULES: Rules<HttpApiOptions> = {
   authorize: {},
   health: { words: ["stats", "everybody"] },
   limits: {},
-  statements: {},
+  statements: {
+    test: (value) => Array.isArray(value) || typeof value === "function",
+    allowed: "a list of statements, or a function",
+  },
   connect: {},
   report: {},
   audit: {},
@@ -31,8 +34,10 @@ export function checkOptions(options: HttpApiOptions): void {
   const { limits, tokens = [] } = inspector.group<HttpApiOptions>("options", options, RULES);
   const limitRules = Object.fromEntries(Object.keys(LIMIT_TABLE).map((name) => [name, LIMIT]));
   inspector.group("options.limits", limits, limitRules);
-  tokens.forEach(({ name, hash, scopes, expiresAt }, index) => {
+  tokens.forEach((entry, index) => {
+    const { name, hash, scopes, expiresAt } = entry;
     const path = `options.tokens[${index}]`;
+    inspector.onlyKnown(path, { ...entry }, ["name", "hash", "scopes", "expiresAt"]);
     inspector.check(`${path}.name`, name, { maxLength: Infinity, allowed: "a string" });
     if (!isTokenHash(hash)) {
       inspector.refuse(`${path}.hash`, hash, "a hash from hashToken() or `npx holdfast token`");

@@ -5,7 +5,8 @@
  */
 
 import { Buffer } from "node:buffer";
-import { UsageError } from "../../../src/errors.ts";
+import { OptionError, UsageError } from "../../../src/errors.ts";
+import { at, UNKNOWN_OPTION } from "../../../src/ports/inspector.ts";
 import { flawOf } from "../../../src/model/values/parameter-rule.ts";
 import type { RawRow } from "../../../src/model/result.ts";
 import { sql, type SqlFragment } from "../../../src/statement/sql-tag.ts";
@@ -72,6 +73,14 @@ export class RowEncoder {
       throw new UsageError(
         "copyFrom() needs a statement, or { table, columns }: a name or an sql.identifier(), and one or more names",
       );
+    }
+    const other = Object.keys(into).find((key) => key !== "table" && key !== "columns");
+    if (other !== undefined) {
+      throw new OptionError([{
+        path: at("into", other),
+        value: UNKNOWN_OPTION,
+        allowed: "only table and columns. For a schema, write table: sql.identifier(schema, table)",
+      }]);
     }
     this.#table = render(name, "postgres").text;
     this.#columns = [...into.columns];

@@ -76,9 +76,10 @@ interface LocalChange {
  */
 export function workersKv(
   namespace: KvNamespace,
-  { key = "holdfast", cacheTtl = MIN_CACHE_S }: WorkersKvOptions = {},
+  options: WorkersKvOptions = {},
 ): WorkersKvStore {
-  checkOptions(namespace, key, cacheTtl);
+  checkOptions(namespace, options);
+  const { key = "holdfast", cacheTtl = MIN_CACHE_S } = options;
   let local: LocalChange | undefined;
   let isUnwritten = false;
   let writtenAt = -Infinity;
@@ -201,12 +202,14 @@ function storeErrorOf(thrown: unknown, done: string): StoreError {
   );
 }
 
-function checkOptions(namespace: unknown, key: unknown, cacheTtl: unknown): void {
+function checkOptions(namespace: unknown, options: WorkersKvOptions): void {
   const inspector = new Inspector(kindOf);
   const binding = "a KV namespace's binding, such as env.HOLDFAST_KV. See wrangler.toml";
   inspector.check("namespace", namespace, objectWith("get", binding));
-  inspector.check("key", key, { maxLength: MAX_KEY_LENGTH });
   const allowed = `a number of seconds from ${MIN_CACHE_S} to ${MAX_CACHE_S}`;
-  inspector.check("cacheTtl", cacheTtl, { range: [MIN_CACHE_S, MAX_CACHE_S], allowed });
+  inspector.group("", options, {
+    key: { maxLength: MAX_KEY_LENGTH },
+    cacheTtl: { range: [MIN_CACHE_S, MAX_CACHE_S], allowed },
+  });
   inspector.finish();
 }

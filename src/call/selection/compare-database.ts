@@ -54,7 +54,9 @@ export function missingForTags(client: CallClient, operation: Operation): Missin
     throw otherDatabaseError(preferred[0], operation);
   }
   const named = matches.flat().filter(({ member }) => !member.isOtherDatabase);
-  const isOpen = named.every((one) => one.member.role !== "foreign" && awaitsComparison(client, one));
+  const isOpen = named.every((one) =>
+    one.member.role !== "foreign" && awaitsComparison(client, one)
+  );
   return isOpen ? compare(named, operation, false) : undefined;
 }
 
@@ -119,6 +121,8 @@ function explainDoubt(
     ? `an answer of ${describeEndpoints(client, silent)}`
     : "a primary";
   return `The URL of "${endpoint.id}" names the database "${nameInUrl(endpoint)}", and that of ` +
-    `"${reference.id}" names "${nameInUrl(reference)}". To tell whether they are the same, holdfast needs ${lacks}. ` +
+    `"${reference.id}" names "${
+      nameInUrl(reference)
+    }". To tell whether they are the same, holdfast needs ${lacks}. ` +
     "Write the same name in all URLs, or remove an endpoint that is gone";
 }

@@ -18,7 +18,15 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { FOLLOWED, readDigest, readFailure, readFormat, toReason, toRole, WRITE_COUNTS } from "./read-wire.ts";
+import {
+  FOLLOWED,
+  readDigest,
+  readFailure,
+  readFormat,
+  toReason,
+  toRole,
+  WRITE_COUNTS,
+} from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,

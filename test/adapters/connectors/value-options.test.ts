@@ -198,7 +198,10 @@ describe("endpoints that differ in a value option", () => {
     ["connection.search_path", () => [postgres(`${URL}?search_path=acme`), own()]],
     ["connection.search_path", () => [own(), postgres(`${URL}?options=-c%20search_path%3Dacme`)]],
     ["connection.search_path", () => [postgresJs(`${URL}?search_path=acme`), postgresJs(URL)]],
-    ["connection.search_path", () => [atNeon({ url: `${URL}?options=--search-path%3Da` }), atNeon()]],
+    [
+      "connection.search_path",
+      () => [atNeon({ url: `${URL}?options=--search-path%3Da` }), atNeon()],
+    ],
     [
       "connection.search_path",
       () => ['"Acme"', "Acme"].map((schema) => own({ connection: { search_path: schema } })),

@@ -8,7 +8,7 @@ import type { HttpApi, RouteContext } from "../http-api.ts";
 import type { HttpApiOptions } from "../options.ts";
 import { Refusal } from "../refusal.ts";
 import { type Caller, hasScope, type Scope } from "./scope.ts";
-import { findToken } from "./tokens.ts";
+import { findToken, isValid } from "./tokens.ts";
 
 const BEARER = /^Bearer +([^\s]+) *$/i;
 
@@ -41,7 +41,7 @@ export async function callerOf(
   const entry = token === undefined ? undefined : await findToken(tokens, token);
   const caller = entry ??
     (authorize === undefined ? undefined : await callAuthorize(authorize, request));
-  if (caller !== undefined) return caller;
+  if (caller !== undefined && isValid(caller)) return caller;
   throw new Refusal(
     "UNAUTHENTICATED",
     token === undefined

@@ -34,6 +34,10 @@ export function refuseUnlisted(
     const isAllowed = typeof allowed === "function"
       ? allowed(statement, caller)
       : allowed.includes(statement);
+    // A promise is truthy, whatever it resolves to.
+    if (typeof Object(isAllowed).then === "function") {
+      throw new TypeError("options.statements returned a promise: it has to return true or false");
+    }
     if (!isAllowed) {
       throw new Refusal("NOT_ALLOWED", "This statement is not on the list of allowed statements");
     }

@@ -5,7 +5,7 @@
  */
 
 import { builtinModule } from "../../../shared/runtimes/async-local.ts";
-import type { TokenEntry } from "./scope.ts";
+import type { Caller, TokenEntry } from "./scope.ts";
 import { sha256Of } from "../../../shared/web/hex.ts";
 
 /** The random bytes in a token: 256 bits. */
@@ -67,6 +67,7 @@ function constantTimeEqual(one: string, other: string): boolean {
   return difference === 0;
 }
 
-function isValid({ expiresAt }: TokenEntry): boolean {
+/** Whether the caller's access has not ended. */
+export function isValid({ expiresAt }: Caller): boolean {
   return expiresAt === undefined || Date.now() < Number(expiresAt);
 }

@@ -29,6 +29,7 @@ describe("npx holdfast, argument handling", () => {
     [["isolate"], "isolate needs an endpoint's name"],
     [["isolate", "a", "b"], 'isolate got an unexpected argument "b"'],
     [["status", "--yes"], "apply only to failover"],
+    [["doctor", "--url", "postgres://db.invalid/shop"], "holdfast doctor <url>"],
     [["status", "--token", "hf_x"], "HOLDFAST_TOKEN"],
     [["status", "--token=hf_x"], "HOLDFAST_TOKEN"],
     [["status"], "HOLDFAST_URL"],
