@@ -81,7 +81,7 @@ export class SessionReads {
       : this.#own === undefined
       ? undefined
       : this.usual;
-    const { mode } = preference ?? this.#client.settings.readPreference;
+    const { mode, tags } = preference ?? this.#client.settings.readPreference;
     if (mode === "primary") {
       const terms = this.onPrimary(preference);
       // Over TCP the login checks the caller's bookmark. Over HTTP the read's own request can.
@@ -89,9 +89,13 @@ export class SessionReads {
       return isCarried ? { ...terms, bookmark: this.#bookmarks.unchecked() } : terms;
     }
     const need = this.#bookmarks?.need();
-    return need === "primary"
-      ? { preference: FROM_PRIMARY, bookmark: undefined }
-      : { preference, bookmark: need };
+    if (need !== "primary") return { preference, bookmark: need };
+    // The tags may name another database, whose rows the primary does not have.
+    const keepsTags = tags.length > 0 && mode !== "primaryPreferred";
+    return {
+      preference: keepsTags ? { ...FROM_PRIMARY, tags } : FROM_PRIMARY,
+      bookmark: undefined,
+    };
   }
 
   /** The terms of a call for the primary. A lone replica may lack the writes of the caller's bookmark. */

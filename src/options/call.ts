@@ -277,11 +277,7 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse("options.waitUntil", waitUntil, "a function without the ctx option");
   }
   if (hedge !== undefined) readHedge(inspector, hedge, "options.hedge");
-  for (const name of FLAGS) {
-    if (given[name] !== undefined && typeof given[name] !== "boolean") {
-      inspector.refuse(`options.${name}`, given[name], "true or false");
-    }
-  }
+  refuseFlags(inspector, given);
   if (rowMode !== undefined) inspector.word("options.rowMode", rowMode, ["object", "array"]);
   if (onResult !== undefined && typeof onResult !== "function") {
     inspector.refuse("options.onResult", onResult, "a function");
@@ -301,6 +297,15 @@ export function driverOptions(given: QueryOptions): DriverOptions | undefined {
   if (values !== undefined) options = { ...options, values };
   if (prepare === false) options = { ...options, mayStay: false };
   return options;
+}
+
+function refuseFlags(inspector: Inspector, given: AnyOptions): void {
+  for (const name of FLAGS) {
+    const value: unknown = given[name];
+    if (value !== undefined && typeof value !== "boolean") {
+      inspector.refuse(`options.${name}`, value, "true or false");
+    }
+  }
 }
 
 const WITH_KEY = "no value without options.idempotencyKey";

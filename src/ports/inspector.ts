@@ -132,8 +132,9 @@ export function refuseOptions(given: unknown, allowed: string): void {
 /** The options in a form that can be spread without losing those of their class, such as a getter for the role. */
 export function withInherited<T extends object>(options: T, keys: readonly string[]): T {
   if (Object.getPrototypeOf(options) === Object.prototype) return options;
-  const known = keys.filter((key) => key in options).map((key) => [key, Reflect.get(options, key)]);
-  return { ...options, ...Object.fromEntries(known) };
+  const copy = { ...options };
+  for (const key of keys) if (key in options) Reflect.set(copy, key, Reflect.get(options, key));
+  return copy;
 }
 
 /** Whether the rule allows the value. */

@@ -52,7 +52,9 @@ const MAX_DEPTH = 6;
 /** Compares objects by their members and functions by their source, because each server may have its own literal. */
 export function isSameValue(a: unknown, b: unknown, depth: number = MAX_DEPTH): boolean {
   if (Object.is(a, b) || depth === 0) return true;
-  if (typeof a === "function" && typeof b === "function") return sourceOf(a) === sourceOf(b);
+  if (typeof a === "function" && typeof b === "function") {
+    return normalSource(String(a)) === normalSource(String(b));
+  }
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   return Object.keys({ ...a, ...b }).every((key) =>
     isSameValue(Reflect.get(a, key), Reflect.get(b, key), depth - 1)
@@ -60,8 +62,7 @@ export function isSameValue(a: unknown, b: unknown, depth: number = MAX_DEPTH): 
 }
 
 /** A function's source without its layout and the names of its parameters, which a formatter or a minifier chooses. */
-function sourceOf(fn: object): string {
-  const source = String(fn);
+function normalSource(source: string): string {
   // A built-in function shows only its name.
   if (source.includes("[native code]")) return source;
   const tokens: string[] = source.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\.?[\w$]+|=>|\S/g) ??

@@ -43,8 +43,9 @@ export function missingComparison(
  * is refused, and does not fall back to other endpoints, also while the comparison is open.
  */
 export function missingForTags(client: CallClient, operation: Operation): MissingFacts | undefined {
-  const { work, preference: { mode, tags }, pinnedConnection } = operation;
-  if (work !== "read" || mode.startsWith("primary") || pinnedConnection?.lease) return undefined;
+  const { work, preference: { mode, tags, source }, pinnedConnection } = operation;
+  const wantsPrimary = mode.startsWith("primary") && source !== "pinned";
+  if (work !== "read" || wantsPrimary || pinnedConnection?.lease) return undefined;
   const all = [...client.endpoints.values()];
   if (!all.some((one) => one.isUncompared || one.member.isOtherDatabase)) return undefined;
   const matches = tags.map((set) => all.filter(({ member }) => hasTags(member, set)));

@@ -167,6 +167,8 @@ describe.skipIf(missing)(
         await rolesWithForeign(writer);
         const first = writer.session();
         await first.query(WRITE);
+        await expect(first.query(NAME, [], REPORTS), "before its bookmark is known").rejects
+          .toMatchObject(REFUSAL);
         const bookmark = await first.bookmark();
         await using fresh = open();
         await using ofStore = open({ store });

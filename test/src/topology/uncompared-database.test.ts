@@ -84,7 +84,7 @@ describe.skipIf(missing)(`URLs with different names ${missing ?? ""}`, { timeout
         ];
         for (const list of [endpoints(), endpoints().toReversed()]) {
           await using db = createHoldfast({ endpoints: list, ...REPLICAS });
-          expect(await Promise.all([run(db), run(db), run(db)]), connectorOf.name)
+          expect(await Promise.all([run(db), run(db), run(db)]), `with ${connectorOf.name}`)
             .toEqual(["a shop", "a shop", "a shop"]);
         }
       }

@@ -35,7 +35,7 @@ export function refuseUnlisted(
       ? allowed(statement, caller)
       : allowed.includes(statement);
     // A promise is truthy, whatever it resolves to.
-    if (typeof Object(isAllowed).then === "function") {
+    if ("then" in Object(isAllowed)) {
       throw new TypeError("options.statements returned a promise: it has to return true or false");
     }
     if (!isAllowed) {
