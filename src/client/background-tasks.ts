@@ -12,10 +12,10 @@ import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.
 import { reportsAtLogin } from "../health/probes/is-monitored.ts";
 import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
+import { requireComparison } from "../topology/uncompared-database.ts";
 import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { watchFaults } from "./fault-warnings.ts";
-import { warnOfOptions } from "./option-warnings.ts";
 import { addHooks } from "./hooks.ts";
 
 /** Starts the tasks. Does nothing the second time. */
@@ -23,7 +23,6 @@ export function startBackgroundTasks(client: ClientState): void {
   if (client.usage || client.closed) return;
   client.usage = beginUsage(client);
   if (client.settings.warnings !== false) addHooks(client, watchFaults(client));
-  warnOfOptions(client);
   watchRecovery(client);
   watchPrimary(client);
   for (const capability of client.capabilities) addHooks(client, capability.start?.(client));
@@ -37,8 +36,8 @@ export function startBackgroundTasks(client: ClientState): void {
 
 /** Includes an endpoint that was added later. */
 export function startForEndpoint(client: ClientState, endpoint: EndpointState): void {
+  requireComparison(client, [endpoint]);
   for (const capability of client.capabilities) capability.startForEndpoint?.(client, endpoint);
-  warnOfOptions(client);
   if (!client.usage) return;
   watchFullServer(client, endpoint);
   warm(client, endpoint);

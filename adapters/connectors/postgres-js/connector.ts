@@ -43,6 +43,7 @@ import { pause } from "../../shared/web/wait.ts";
 export function connectorOver(given: PostgresJsTarget): Connector {
   const problems = [...problemsOf(given)];
   const target = problems.length > 0 ? given : withProtection(given, problems);
+  const serverAddress = problems.length > 0 ? undefined : serverAddressOf(target);
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -58,17 +59,12 @@ export function connectorOver(given: PostgresJsTarget): Connector {
       const transform = transformOf(target.options);
       return parseStoredRows({ types, timestamp, transform }, stored, options);
     },
-    // The URL's query may have further settings.
-    valueOptions: () =>
-      valueOptionsOf(
-        target.options,
-        given.url?.includes("?") ? undefined : { ...target.options.connection },
-      ),
+    valueOptions: () => valueOptionsOf(target.options, serverAddress?.startup?.()),
     columnOfKey: columnOfKeyIn(target.options.transform),
     mayNeedCaller: typeof (target.options.password ?? target.options.pass) === "function",
     maxParams: MAX_PARAMS,
     problems,
-    serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),
+    serverAddress,
     renew: () => connectorOver(given),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };
