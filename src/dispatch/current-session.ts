@@ -46,6 +46,8 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   hasWarned = false;
   /** Runs the work of each session with a tenant (`adapters/integrations/pg/config/lost-tenant.ts`). */
   aroundTenant: (<T>(work: () => T) => T) | undefined;
+  /** Whether a session with a tenant has ever been the current one (`adapters/shared/query-builders/prisma-guard.ts`). */
+  hadTenant = false;
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */
   #local: AsyncLocal<Frame<S>> | undefined;
@@ -130,7 +132,9 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   #entering<T>(terms: SessionTerms | undefined, work: () => T): () => T {
     const { aroundTenant } = this;
     this.#hadIdentity ||= hasIdentity(terms);
-    return aroundTenant && terms && tenantNames(terms).length > 0 ? () => aroundTenant(work) : work;
+    if (terms?.settings === undefined || tenantNames(terms).length === 0) return work;
+    this.hadTenant = true;
+    return aroundTenant ? () => aroundTenant(work) : work;
   }
 }
 

@@ -16,6 +16,8 @@ export interface ServerAddress {
   readonly options?: string | undefined;
   /** All startup parameters. They tell the clients of one process apart. A function, so that no log shows them. */
   readonly startup?: () => object;
+  /** The `sslmode` that the sockets to all hosts have at least. Absent: unknown. */
+  readonly tls?: string | undefined;
   /** The kind of server that is chosen at these hosts. */
   readonly target?: string | undefined;
 }

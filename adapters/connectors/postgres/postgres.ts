@@ -21,6 +21,7 @@ import {
 } from "../../shared/postgres/config/options.ts";
 import { formatHostPort } from "../../shared/postgres/config/primary-conninfo.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
+import { weakestMode } from "../../shared/postgres/config/tls.ts";
 import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
@@ -130,6 +131,7 @@ function serverAddressOf(target: Target): ServerAddress | undefined {
     user: typeof user === "string" ? user : undefined,
     options: String(startup["options"] ?? ""),
     startup: () => startup,
+    tls: weakestMode([address, ...others].map(({ tls }) => tls)),
     target: others.length > 0 ? sessionType : undefined,
   };
 }

@@ -32,6 +32,8 @@ export interface TransactionConfig {
   readonly deferrable?: boolean;
   /** The id of an exported snapshot for `SET TRANSACTION SNAPSHOT` (PostgreSQL with Drizzle 1.x only). */
   readonly snapshot?: string;
+  /** MySQL only, and refused. */
+  readonly withConsistentSnapshot?: boolean;
 }
 
 /** The parts of the adapter that differ between PostgreSQL and MySQL. */
@@ -262,9 +264,15 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
 }
 
 function toTransactionOptions(
-  { isolationLevel, accessMode, deferrable }: TransactionConfig,
+  { isolationLevel, accessMode, deferrable, withConsistentSnapshot }: TransactionConfig,
   importsSnapshot: boolean,
 ): TransactionOptions {
+  if (withConsistentSnapshot === true) {
+    throw new UsageError(
+      "withConsistentSnapshot cannot be applied: the transaction takes its snapshot at its first read. Remove the " +
+        "option, and read first",
+    );
+  }
   const readOnly = accessMode === "read only";
   // holdfast does not offer "read uncommitted". "read committed" is a safe substitute: it is stricter, and PostgreSQL
   // treats the two levels alike.

@@ -18,7 +18,7 @@ import {
   PostgresQueryCompiler,
   type QueryCompiler,
 } from "kysely";
-import type { Holdfast, Session } from "../../../mod.ts";
+import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
 import type { PgTypes } from "../../shared/postgres/types/pg-values.ts";
 import { HoldfastDriver } from "./driver.ts";
 import { markingMigrations } from "./migrations.ts";
@@ -31,6 +31,22 @@ export interface HoldfastDialectOptions {
    * @default {the connector's `types`, or the parsers of `pg`}
    */
   readonly types?: PgTypes;
+}
+
+/** The options of Kysely's `PostgresDialect` whose job holdfast does without them. */
+const NOT_NEEDED = ["cursor", "controlClient"];
+
+/** Kysely's own dialects take hooks such as `onCreateConnection`, with which programs set a role or a schema. */
+function refuseUnapplied({ dialect }: Holdfast | Session, options: object): void {
+  const known = dialect === "mysql" ? NOT_NEEDED : [...NOT_NEEDED, "types"];
+  const [name] =
+    Object.entries(options).find(([one, value]) => value !== undefined && !known.includes(one)) ??
+      [];
+  if (name === undefined) return;
+  const advice = name === "types"
+    ? "For MySQL, give connect() the option cast"
+    : "Give settings to connect(url, { connection }), and a tenant to db.withSession(work, { role, settings })";
+  throw new UsageError(`HoldfastDialect cannot apply the option ${name}. ${advice}`);
 }
 
 /**
@@ -59,6 +75,7 @@ export class HoldfastDialect implements Dialect {
 
   constructor(db: Holdfast | Session, options: HoldfastDialectOptions = {}) {
     assertClientOrSession(db);
+    refuseUnapplied(db, options);
     this.#db = db;
     this.#options = options;
   }

@@ -9,21 +9,26 @@ import type pg from "pg";
 import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
+import { prismaRefusal } from "../../shared/query-builders/prisma-guard.ts";
 import { isClient } from "../../shared/query-builders/session.ts";
 import { captureContext, runInCallerContext } from "./waiting/caller.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection, type Membership, type PgQuery } from "./connection.ts";
-import { reportAddress, warnOfIgnored, warnOfTransaction } from "./config/given-client.ts";
+import { reportAddress } from "./config/given-client.ts";
+import { refuseUnapplied } from "./config/given-options.ts";
 import type { Source } from "./config/source.ts";
 import {
   type ClientConfig,
   copyConfig,
   isHoldfast,
+  needsOwnConnection,
+  NO_SESSIONS,
   type Resolved,
   type Server,
 } from "./config/config.ts";
 import type { PgDriver } from "./driver.ts";
 import { emitSafely } from "./messages.ts";
+import { refuseQuery } from "./open-transaction.ts";
 import { nextTick } from "./platform.ts";
 
 /** The options of `new Client(db, options)`. The address and credentials are configured on the holdfast client instead. */
@@ -40,9 +45,8 @@ export type ClientClass = Omit<typeof pg.Client, "prototype"> & {
 export function clientClass(driver: PgDriver): ClientClass {
   return class Client extends withOverrides(driver.Client) {
     constructor(first?: string | ClientConfig | Holdfast | Session, options: ClientOptions = {}) {
-      warnOfTransaction(first, "Client");
+      if (isHoldfast(first)) refuseUnapplied(first, options, "Client");
       const given = isHoldfast(first) ? membershipOf(driver, { db: first, options }) : undefined;
-      if (given !== undefined) warnOfIgnored(options, "Client");
       const config = isHoldfast(first) ? { ...options, ...NO_ADDRESS } : copyConfig(first);
       const connection = new ClientConnection(
         driver,
@@ -109,9 +113,14 @@ export function poolClientClass(
         );
       }
       if (Object.is(this.connection, connection)) adopt(driver, this, config, given);
+      else if (given !== undefined) throw new UsageError(OWN_CONNECTION);
     }
   };
 }
+
+const OWN_CONNECTION =
+  "The class in the option Client opens its own connection, where the sessions of the holdfast client would not " +
+  "apply. Let its constructor pass its configuration on: super(config)";
 
 /** Sets up a client that was given a `ClientConnection` in the option `connection`, which the types of `pg` omit. */
 function adopt(
@@ -121,13 +130,12 @@ function adopt(
   given: Membership | undefined,
 ): void {
   const connection = client.connection as unknown as ClientConnection;
-  const { replication, connectionParameters } = client as unknown as Resolved;
+  const { connectionParameters } = client as unknown as Resolved;
   if (given !== undefined) {
     if (Object.hasOwn(client, "host")) reportAddress(client, given.group.session, driver);
     reportAddress(connectionParameters, given.group.session, driver);
-  } else if (replication || (config.stream && typeof config.stream !== "function")) {
-    // The replication protocol and a socket given as `stream` can be neither routed nor retried, so such a client gets a
-    // real connection of `pg`.
+  } else if (needsOwnConnection(serverOf(client, config))) {
+    if (config.holdfast?.requireTenant !== undefined) throw new UsageError(NO_SESSIONS);
     return void Object.assign(client, { connection: new driver.Client(config).connection });
   }
   // holdfast enforces `query_timeout`, because the timer in `pg` cancels nothing and leaves the transaction open.
@@ -189,7 +197,11 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
 
     override query(...args: [Partial<PgQuery>?]): unknown {
       const { connection } = this;
-      if (connection instanceof ClientConnection) connection.nextTimeout = args[0]?.query_timeout;
+      if (!(connection instanceof ClientConnection)) return super.query(...args);
+      const [config] = args, { db } = connection;
+      const refusal = db && config?.types ? prismaRefusal(db, config.text, config) : undefined;
+      if (refusal !== undefined) return refuseQuery(args, refusal);
+      connection.nextTimeout = config?.query_timeout;
       return super.query(...args);
     }
 

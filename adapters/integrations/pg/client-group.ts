@@ -56,9 +56,6 @@ export class ClientFacts {
   readonly catalog: CatalogCache = new CatalogCache();
   /** Whether the application has read the `processID` (the backend's process ID) of any `pg` client. */
   readsProcessIds = false;
-  /** The settings of the sessions that have made a call through `prismaSessions`. */
-  readonly separatedInPrisma: WeakSet<object> = new WeakSet();
-  hasWarnedOfPrisma = false;
   serverVersion: string | undefined;
 }
 
@@ -80,7 +77,7 @@ const FACTS = new WeakMap<object, ClientFacts>();
 const USAGE = new WeakMap<object, ConnectionUsage>();
 
 /** Returns the facts cached for a holdfast client, given the client's internal state object. */
-export function factsOf(client: object): ClientFacts {
+function factsOf(client: object): ClientFacts {
   const facts = FACTS.get(client) ?? new ClientFacts();
   FACTS.set(client, facts);
   return facts;

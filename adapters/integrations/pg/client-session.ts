@@ -20,17 +20,16 @@ import { hasEffects } from "../../../src/statement/session/code.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import {
   ClientCancel,
-  LOCKS_ENDED,
   type ReleaseAction,
   type SessionListener,
   SessionLoss,
 } from "./session-loss.ts";
 import type { ClientGroup } from "./client-group.ts";
+import { LostLocks } from "./locks/lost-locks.ts";
 import { type PendingLock, PooledLocks } from "./locks/pooled-locks.ts";
 import type { BoundStatement, RawStatementResult, RunResult } from "./messages.ts";
 import { type HoldingClient, OwnConnection } from "./own-connection.ts";
 import { nextTick } from "./platform.ts";
-import { checkPrisma } from "./prisma-sessions.ts";
 import { ReservedStatements, type Statement } from "./reserved-statements.ts";
 import {
   CarriedSettings,
@@ -73,8 +72,7 @@ export class ClientSession implements HoldingClient {
   #loss: SessionLoss | undefined;
   /** Whether state may have been lost before the current statement. */
   #followsLoss = false;
-  /** The errors with which the application's last timeout or abort ended the server session. */
-  #causedByCancel: readonly (Error | undefined)[] = [];
+  readonly #lost = new LostLocks();
 
   constructor(group: ClientGroup, listener: SessionListener) {
     this.#group = group;
@@ -119,13 +117,14 @@ export class ClientSession implements HoldingClient {
     if (rollback !== undefined) return nextTick(settle, [rollback]);
     const group = this.#group, caller = this.#caller = group.caller();
     const plan = group.session.planOf(bound.text), needs = needsOf(plan);
-    const refusal = this.#tenantRefusal(plan) ?? checkPrisma(group, caller, bound.text);
+    const refusal = this.#tenantRefusal(plan);
     if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal, group.driver));
     // The caller's limits must not fail a `commit` or a `rollback`.
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
     if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
+    this.#lost.predatesStatement = this.#mayHaveLocks;
     const statement = this.#running = { plan, bound, needs };
     if (needs.runsCode && !this.#reserved.hasChangedSchema) this.own.calledNames = needs.names;
     // The catalog is not asked now if the client keeps its connection anyway, or if its transaction has changed the
@@ -135,6 +134,11 @@ export class ClientSession implements HoldingClient {
       this.#reserved.hasChangedSchema;
     (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
       .then(this.#onResult, this.#onError);
+  }
+
+  get #mayHaveLocks(): boolean {
+    const { state } = this.own;
+    return state.locks || state.hasUncheckedCalls || this.#locks.held.isHeld;
   }
 
   get #sendsSettings(): boolean {
@@ -183,6 +187,7 @@ export class ClientSession implements HoldingClient {
   /** Called when the client is checked out of the pool. */
   acquire(): void {
     this.#isReleased = false;
+    this.#lost.predatesCheckout = this.#mayHaveLocks;
     this.#reserved.wasReleased = true;
     this.own.reservation?.setDispensable(false);
   }
@@ -459,10 +464,23 @@ export class ClientSession implements HoldingClient {
   };
 
   #fail(error: Error, script?: ExtendedScript): void {
+    const lost = this.#lost, thrown = this.#toThrown(error, script);
+    if (!lost.predatesStatement || !lost.isToldByStatement(error)) {
+      return this.#settle?.(undefined, thrown);
+    }
+    lost.explain(thrown, this.own.judgement(), (explained) => {
+      this.#settle?.(undefined, explained);
+      if (!lost.hasLost || !lost.predatesCheckout) return;
+      lost.predatesCheckout = false;
+      nextTick(() => this.#listener.tellPool(explained));
+    });
+  }
+
+  #toThrown(error: Error, script?: ExtendedScript): Error {
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) {
       // The exact message of `pg`.
-      return this.#settle?.(undefined, new Error("Query read timeout", { cause: error }));
+      return new Error("Query read timeout", { cause: error });
     }
     const thrown: Error & { position?: string } = toPgError(
       error,
@@ -471,11 +489,11 @@ export class ClientSession implements HoldingClient {
       redactErrors,
     );
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
-    this.#settle?.(undefined, thrown);
+    return thrown;
   }
 
   #noteCancel(error: Error): void {
-    if (!this.#followsLoss) this.#causedByCancel = [error, this.own.possibleLoss?.error];
+    if (!this.#followsLoss) this.#lost.noteCancel(error, this.own.possibleLoss?.error);
   }
 
   /** If a `begin`, a `set` or the session is lost, the statements queued behind must not run. */
@@ -534,14 +552,12 @@ export class ClientSession implements HoldingClient {
     // Report an error now. Otherwise the pool and the lock's holder would learn of the loss only from the `end` event,
     // which may wait for a catalog lookup.
     if ((this.#isReleased || hadLocks) && !this.#running) fatal ??= new Error(LOST);
+    this.#lost.hasLost ||= hadLocks;
+    // The application must learn that its LISTENs have ended, or that another process may have its lock: from the error of
+    // the statement that it has cancelled, or else from an `error` event that it has to handle.
     const report = (): void => {
-      // The application must learn that its LISTENs have ended, or that another process may have its lock. After its own
-      // timeout or abort it has the statement's error, so a warning is enough. Otherwise the `error` event must be
-      // handled.
-      const isCancel = this.#causedByCancel.includes(error);
-      // oxlint-disable-next-line no-console -- the application may have neither a listener nor a logger
-      if (hadLocks && isCancel) console.warn(LOCKS_ENDED);
-      this.#listener.lost(fatal, hadLocks && !isCancel);
+      if (this.#lost.waiting) return void this.#lost.waiting.then(report);
+      this.#listener.lost(fatal, hadLocks && !this.#lost.isToldByStatement(error));
     };
     // The catalog may show the lock only after the loss of other state was reported.
     if (this.#loss && hadLocks) nextTick(report);

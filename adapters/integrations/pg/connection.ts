@@ -6,6 +6,7 @@
  */
 
 import type { BindConfig } from "pg";
+import { UsageError } from "../../../src/errors.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller.ts";
 import type { ClientGroup } from "./client-group.ts";
@@ -33,6 +34,19 @@ import { toPgError } from "./to-pg-error.ts";
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
 
+const NO_BINARY =
+  "holdfast/pg reads results as text, so the parsers for `binary` would not apply. Nothing was sent. Remove that option";
+const NO_PARAMETER_TYPES =
+  "holdfast/pg cannot send the types of parameters, so the server might read them as other types. Nothing was sent. " +
+  "Write casts such as $1::int8 in place of the list in `types`";
+
+interface ParseConfig {
+  readonly name?: string;
+  readonly text?: string;
+  /** The query's option `types`. `pg` sends an array there as the OIDs of the parameters. */
+  readonly types?: unknown;
+}
+
 /** The group of a `pg` client, with the holdfast client that it uses and may have to close. */
 export interface Membership extends Omit<Source, "options"> {
   readonly group: ClientGroup;
@@ -41,6 +55,8 @@ export interface Membership extends Omit<Source, "options"> {
 /** A `pg.Query`, a cursor or a stream. */
 export interface PgQuery extends QueuedCall, Partial<EventEmitter> {
   readonly callback?: unknown;
+  readonly text?: unknown;
+  readonly types?: unknown;
   query_timeout?: unknown;
   handleError(error: Error, connection: ClientConnection): void;
 }
@@ -69,6 +85,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   request: ClientGroup["request"];
   /** Removes the idle client from its pool. The pool assigns this function. */
   leavePool: () => void = () => {};
+  /** Emits `error` on the client's pool. The pool assigns this function. */
+  tellPool: (error: Error) => void = () => {};
   /** Fills `listenersAtLoss`. The pool assigns this function. */
   mayHaveLost: () => void = () => {};
   /** The client's `error` listeners when it was checked out and lost its connection: those that `pg` would have called. */
@@ -89,6 +107,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Set while the client counts as connected. */
   #leaveGroup: (() => void) | undefined;
   #texts = new Map<string, string>();
+  /** The statements that were parsed with the types of their parameters. */
+  #typed: Set<string> | undefined;
   #bound: BoundStatement | undefined;
   /** The row limit of the pending Execute message. 0 means all rows. */
   #requestedRows: number | undefined;
@@ -120,6 +140,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this._connecting = true;
     this.request = joined.group.request;
     return this.#joined = { ...joined, session: new ClientSession(joined.group, this) };
+  }
+
+  /** The holdfast client or session, from the client's first use on. */
+  get db(): Membership["db"] | undefined {
+    return this.#joined?.db;
   }
 
   connect(): void {
@@ -168,12 +193,17 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.#submit({ text: text.toWellFormed(), values: NONE, protocol: "simple" });
   }
 
-  parse({ name, text = "" }: { readonly name?: string; readonly text?: string }): void {
+  parse({ name, text = "", types }: ParseConfig): void {
+    if (Array.isArray(types) && types.some(Boolean)) (this.#typed ??= new Set()).add(name ?? "");
+    else this.#typed?.delete(name ?? "");
     this.#texts.set(name ?? "", text.toWellFormed());
   }
 
+  /** `pg` fails the query if this method throws, but not if `parse` does. */
   bind(config: BindConfig): void {
     const name = config.statement ?? "";
+    if (config.binary) throw new UsageError(NO_BINARY);
+    if (this.#typed?.has(name)) throw new UsageError(NO_PARAMETER_TYPES);
     const text = this.#texts.get(name) ?? "";
     this.#bound = { text, values: parametersOf(config), protocol: name ? "named" : "unnamed" };
   }

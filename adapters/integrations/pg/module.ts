@@ -9,8 +9,9 @@ import type * as Pg from "pg";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import { Client as OwnClient } from "./client.ts";
-import { copyConfig, isHoldfast } from "./config/config.ts";
+import { copyConfig, isHoldfast, refuseTransaction } from "./config/config.ts";
 import type * as Config from "./config/config.ts";
+import { OF_A_TOOL } from "./config/given-options.ts";
 import { NODE_POSTGRES } from "./node-postgres.ts";
 import { poolClass, type PoolOptions } from "./pool.ts";
 
@@ -127,15 +128,19 @@ export declare namespace pg {
 /**
  * Returns the module with a default for the field `holdfast`, for libraries that drop unknown fields of a
  * configuration: `new Sequelize(url, { dialectModule: withHoldfast({ replicas }) })`. Given a holdfast client or a
- * session, all pools and clients of the module run over that one.
+ * session, all pools and clients of the module run over that one, whatever their host and port. They refuse a user, a
+ * database, TLS or settings that it does not have.
  *
  * The usual way is `connect(url)`. Use `withHoldfast` for a library that takes the whole module `pg`.
  */
 export function withHoldfast(holdfast: Config.HoldfastConfig | Holdfast | Session): PgModule {
+  refuseTransaction(holdfast);
   const argumentsOf = (given: unknown, options: unknown): [Holdfast, object] => {
     if (isHoldfast(given)) return [given, options] as [Holdfast, object];
     const config = copyConfig(given as Config.ClientConfig);
-    const all: unknown[] = isHoldfast(holdfast) ? [holdfast, config] : [{ holdfast, ...config }];
+    const all: unknown[] = isHoldfast(holdfast)
+      ? [holdfast, { ...config, [OF_A_TOOL]: true }]
+      : [{ holdfast, ...config }];
     return all as [Holdfast, object];
   };
   return {

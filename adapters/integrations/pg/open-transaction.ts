@@ -43,9 +43,11 @@ export function spansCalls(
   return control?.leavesOpen === true || control?.commands[0] === "commit";
 }
 
-/** Fails the `pool.query()` that has these arguments, by its callback or its promise. */
-export function refuseQuery([, second, third]: readonly unknown[]): Promise<never> | undefined {
-  const error = new UsageError(SPANS_CALLS);
+/** Fails the `query()` that has these arguments, by its callback or its promise. */
+export function refuseQuery(
+  [, second, third]: readonly unknown[],
+  error: Error = new UsageError(SPANS_CALLS),
+): Promise<never> | undefined {
   const callback = typeof second === "function" ? second : third;
   if (typeof callback !== "function") return Promise.reject(error);
   nextTick(callback as (error: Error) => void, error);

@@ -433,6 +433,12 @@ export class OwnConnection extends LeaseOwner {
     throw clientFailure(undefined, loss.error.message, loss.error);
   }
 
+  /** While the catalog is asked about a lost session: resolves when it has answered, or after `RETRY_MS`. */
+  judgement(): Promise<void> | undefined {
+    if (!this.#watching || !this.possibleLoss) return undefined;
+    return Promise.race([this.#watching, sleep(RETRY_MS)]);
+  }
+
   /** Resets the connection and returns it to the pool. Never rejects. */
   end(): Promise<void> | undefined {
     if (this.isBusy) void this.reservation?.release(true);

@@ -13,7 +13,8 @@ import { isClient } from "../../shared/query-builders/session.ts";
 import { connectionOf, joinShared, poolClientClass } from "./client-class.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import type { ClientConnection, Membership } from "./connection.ts";
-import { reportAddress, warnOfIgnored, warnOfTransaction } from "./config/given-client.ts";
+import { reportAddress } from "./config/given-client.ts";
+import { refuseUnapplied } from "./config/given-options.ts";
 import { PoolServer } from "./config/pool-server.ts";
 import type { Source } from "./config/source.ts";
 import type { PgDriver } from "./driver.ts";
@@ -74,7 +75,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       if (first instanceof driver.Pool) {
         throw new UsageError("Expected a configuration of pg or a holdfast client, not a pool");
       }
-      warnOfTransaction(first, "Pool");
+      if (isHoldfast(first)) refuseUnapplied(first, options, "Pool");
       const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
       super(config);
       // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
@@ -93,7 +94,6 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       }, config.Client as typeof pg.Client | undefined);
       Object.assign(this, { Client });
       if (isHoldfast(first)) {
-        warnOfIgnored(options, "Pool");
         this.options.Client = Client;
         const { session } = this.#start({ db: first, options }).group;
         // On the prototype, because V8 makes an object slow whose own properties are redefined.
@@ -170,6 +170,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
         this.#connections.add(connection.once("end", () => this.#connections.delete(connection)));
         connection.changesCallers = !hasOneClient(this);
         connection.freePlace = () => checkouts.freePlace(client);
+        connection.tellPool = (error) => this.emit("error", terminated(client, error), client);
         connection.mayHaveLost = () => connection.listenersAtLoss = client.listeners("error");
         // A client's last statement may finish after the client's release, too late for the `release` listener below to
         // remove the client. `leavePool` lets the client remove itself.

@@ -13,10 +13,6 @@ import { commandResult, type RawStatementResult } from "./messages.ts";
 import { isTimeout } from "./to-pg-error.ts";
 import { setImmediate } from "./platform.ts";
 
-export const LOCKS_ENDED: string =
-  "holdfast/pg: a timeout or an abort has closed a client's connection, so its advisory locks and LISTENs have ended. " +
-  "Take them again on another client, or use statement_timeout, which keeps the connection";
-
 /** Receives the asynchronous events of a client's connection: notifications, notices and connection loss. */
 export interface SessionListener {
   notified(notification: Notification): void;
@@ -27,6 +23,8 @@ export interface SessionListener {
   lost(fatal: Error | undefined, mustBeHeard: boolean): void;
   /** Called when a checked-out client has lost its connection, and `lost` may follow after its release. */
   mayHaveLost(): void;
+  /** Emits `error` on the client's pool, if it has one. Without a listener nothing happens. */
+  tellPool(error: Error): void;
   /** Removes the idle client from its pool. */
   leavePool(): void;
   /** Called when a BEGIN has failed because the server session was lost or could not be opened. */

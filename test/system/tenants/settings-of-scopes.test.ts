@@ -136,7 +136,8 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     await db.withSession(async () => {
       const tx = await adapter.startTransaction("SERIALIZABLE");
       const run = (sql: string) => tx.queryRaw({ sql, args: [], argTypes: [] });
-      expect((await run(WHO)).rows).toEqual([["member", "t1"]]);
+      expect((await prismaSessions(db).query.$allOperations({ args: WHO, query: run })).rows)
+        .toEqual([["member", "t1"]]);
       await run("COMMIT");
       await tx.commit();
     }, as("t1"));
@@ -160,22 +161,6 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     expect(seen).toEqual([[of("t1"), of("t1")], [of("t2"), of("t2")]]);
     expect(ticks).toEqual([["t1", "t1"], ["t2", "t2"]]);
   });
-
-  test.each([[true, 0], [false, 1]])(
-    "through prismaSessions %s, Prisma's reads get %i warnings",
-    async (isUsed, count) => {
-      using warn = vi.spyOn(console, "warn").mockReturnValue();
-      const pool = new Pool(db);
-      const read = () => pool.query('SELECT "public"."doc"."n" FROM "public"."doc" OFFSET $1', [0]);
-      const { query: hooks } = prismaSessions(db);
-      const ask = isUsed ? () => hooks.$allOperations({ args: {}, query: read }) : read;
-      await read();
-      expect(warn).not.toHaveBeenCalled();
-      await db.withSession(() => ask().then(ask), as("t1"));
-      expect(warn).toHaveBeenCalledTimes(count);
-      await pool.end();
-    },
-  );
 
   test("a listener inherits no settings from the caller that connected or caused the event", async () => {
     const pool = new Pool(db);

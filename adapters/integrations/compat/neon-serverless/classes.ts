@@ -14,6 +14,7 @@ import { copyConfig, isHoldfast } from "../../pg/config/config.ts";
 import { spansCalls } from "../../pg/open-transaction.ts";
 import { poolClass } from "../../pg/pool.ts";
 import { neonConfig } from "../neon/config.ts";
+import { hasSettings } from "../neon/dropped-options.ts";
 import { neon } from "../neon/neon.ts";
 import { NEON_DRIVER } from "./driver.ts";
 
@@ -68,7 +69,8 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
     const [first, second, third] = args;
     if (isBeginOfDrizzle(first)) return Promise.reject(new UsageError(UNKNOWN_TO_DRIZZLE)) as never;
     const isViaFetch = neonConfig["poolQueryViaFetch"] && !this.#needsOwnClient &&
-      !Reflect.get(this, "hasFetchUnsupportedListeners") && typeof first !== "function";
+      !Reflect.get(this, "hasFetchUnsupportedListeners") && typeof first !== "function" &&
+      !this.#hasSettings;
     if (!isViaFetch || spansCalls(this, first)) return super.query(...args as [never]) as never;
     const [values, callback] = typeof second === "function" ? [undefined, second] : [second, third];
     const statement = typeof first === "string" ? { text: first } : first as Statement;
@@ -78,6 +80,12 @@ class NeonPool extends poolClass(NEON_DRIVER, OwnClient as never) {
       (value) => (callback as Callback)(undefined, value),
       callback as Callback,
     ) as never;
+  }
+
+  /** Whether the pool's clients have settings that a request would lack. */
+  get #hasSettings(): boolean {
+    const { options } = NEON_DRIVER.resolve(this.options).resolved.getStartupConf();
+    return hasSettings(options);
   }
 
   async #fetch(statement: Statement, values = statement.values): Promise<unknown> {

@@ -18,6 +18,7 @@ import { types as httpTypes } from "../neon/values.ts";
 export * from "../neon/mod.ts";
 export { Client, type ClientConfig, Pool, type PoolConfig } from "./classes.ts";
 export { prismaAdapter, type PrismaNeonFactory } from "./prisma.ts";
+export { type PrismaExtension, prismaSessions } from "../../pg/prisma-sessions.ts";
 export type * from "./types.ts";
 
 /** The class of the server's errors on a `Pool` or a `Client`. */

@@ -11,6 +11,7 @@ import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import { neonConfig } from "./config.ts";
+import { refuseUrlSettings } from "./dropped-options.ts";
 import { NeonDbError } from "./errors.ts";
 import { fetchArguments, type NextInit } from "./next-cache.ts";
 import type { HTTPQueryOptions, Provided } from "./types.ts";
@@ -134,7 +135,8 @@ async function urlOf(options: Options): Promise<URL> {
     const value = options[name as keyof typeof URL_PARTS];
     if (value !== undefined) url[part] = String(await resolve<string | number>(value) ?? url[part]);
   }
-  // Neon's proxy ignores the settings among the parameters, and the connector would apply them.
+  refuseUrlSettings(url);
+  // Neon's proxy ignores the timeouts among the parameters, and the connector would apply them.
   const endpoint = /\b(?:endpoint|project)=\S+/.exec(url.searchParams.get("options") ?? "")?.[0];
   const name = url.searchParams.get("application_name");
   url.search = new URLSearchParams({

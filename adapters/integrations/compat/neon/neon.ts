@@ -17,10 +17,12 @@ import { lazyStatement } from "../../../../src/lazy-sql.ts";
 import { readSql } from "../../../../src/options/statement.ts";
 import { classify } from "../../../../src/statement/classify.ts";
 import { render } from "../../../../src/statement/tag/fragment.ts";
+import { prismaRefusal } from "../../../shared/query-builders/prisma-guard.ts";
 import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
 import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
 import { clientOf, URL_PARTS } from "./clients.ts";
 import { queryOptions, watchedForDrizzle } from "./drizzle.ts";
+import { refuseOtherLogin, refuseTypes } from "./dropped-options.ts";
 import { toNeonError } from "./errors.ts";
 import { withMigrationLockOfRequest } from "../../../shared/query-builders/migration-lock.ts";
 import { setsCaching } from "./next-cache.ts";
@@ -51,6 +53,7 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     ? options
     : target;
   const source: Source = { db, options: { ...given as Options } };
+  refuseTypes(source.options);
   const { connectionString, host, hostname } = source.options;
   if (!(db || connectionString || host || hostname)) {
     // The driver fails with the first statement too, so a module can be loaded for a build without its environment.
@@ -73,6 +76,8 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
   }
   const members = {
     query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
+      const refusal = db && prismaRefusal(db, text, own);
+      if (refusal) throw refusal;
       return new Statement(source, { query: text, params: params ?? [] }, queryOptions(this, own));
     },
     unsafe: (text: string) => new UnsafeRawSql(text),
@@ -85,6 +90,7 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
           "transaction() expects an array of queries, or a function returning an array of queries",
         );
       }
+      refuseTypes(own);
       return await request(source, list, own);
     },
   };
@@ -131,6 +137,11 @@ class Statement {
     return this.#source.db ? this.#lazy(this.#source.db) : textOf(this.queryData);
   }
 
+  /** Its own options, with those of its tag if it is sent through another one. */
+  optionsBeside(source: Source): Options {
+    return source === this.#source ? this.opts ?? {} : merged(this.#source.options, this.opts);
+  }
+
   async #run(): Promise<unknown> {
     const { db } = this.#source;
     return db ? await this.#lazy(db) : (await request(this.#source, this))[0];
@@ -159,7 +170,8 @@ const TOGETHER =
   "Send the statements together: sql.transaction([…]). In a migration's file remove it: Neon drops its effect";
 const TO_LISTEN = 'Listen on a Client of "holdfast/compat/neon-serverless"';
 
-const OF_REQUEST = ["connectionString", "authToken", "buffer", ...Object.keys(URL_PARTS)];
+const OF_LOGIN = ["connectionString", "authToken", ...Object.keys(URL_PARTS)];
+const OF_REQUEST = [...OF_LOGIN, "buffer"];
 
 /** Sends one statement, or a list as a transaction. */
 async function request(
@@ -171,6 +183,9 @@ async function request(
   const options = merged(source.options, isAlone ? sent.opts : ofTransaction);
   try {
     if (source.db) refuseRequestOptions(options);
+    for (const one of isAlone ? [] : statements) {
+      refuseOtherLogin(OF_LOGIN, one.optionsBeside(source), options);
+    }
     const [db, address] = source.db
       ? [source.db]
       : await clientOf(options, isCacheable(statements, options));

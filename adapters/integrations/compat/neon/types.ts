@@ -36,7 +36,7 @@ export interface HTTPQueryOptions<Arrays extends boolean, Full extends boolean> 
   fetchOptions?: Record<string, any> | undefined;
   /** A JWT, with which the statement runs. */
   authToken?: Provided<string> | undefined;
-  /** The parsers of one statement. As in Neon's driver, only `sql.query()` applies them. */
+  /** The parsers of one statement. Only `sql.query()` takes them. */
   types?: CustomTypesConfig | undefined;
   /** holdfast's own option: the limits of the wait for a server. With it, a new process waits too. */
   buffer?: BufferOptions | undefined;

@@ -105,11 +105,11 @@ export function connect(target: Config | Holdfast | Session, values?: ValueConfi
   return new Connection(target, values);
 }
 
-function sourceOf(target: Config | Holdfast | Session, values: ValueConfig = {}): Source {
+function sourceOf(target: Config | Holdfast | Session, values?: ValueConfig): Source {
   const db = clientIn(target, "mysql");
-  if (!db) return { db, config: target as Config };
-  checkOwnClient(db, values);
-  return { db, config: values };
+  if (!db) return { db, config: values ? { ...target, ...values } as Config : target as Config };
+  checkOwnClient(db, values ?? {});
+  return { db, config: values ?? {} };
 }
 
 async function execute(

@@ -6,10 +6,12 @@
 
 import type { ConnectionOptions } from "node:tls";
 import type pg from "pg";
+import { UsageError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { Session } from "../../../../src/session.ts";
 import type { ClientOptions } from "../../../connectors/postgres/connect.ts";
 import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
+import { isTransactionOrReserved } from "../../../shared/query-builders/session.ts";
 import type { HoldfastPgOptions } from "../client-group.ts";
 
 /** The members of a `pg.Client` that hold its resolved configuration. */
@@ -38,6 +40,27 @@ export function isHoldfast(given: unknown): given is Holdfast | Session {
     "transaction" in given;
 }
 
+/** Throws for the `tx` of a transaction, or a reserved connection. `pg` would read it as an empty configuration. */
+export function refuseTransaction(given: unknown): void {
+  if (!isTransactionOrReserved(given)) return;
+  throw new UsageError(
+    "A Pool or a Client cannot join a transaction or a reserved connection, so its statements would run outside it. " +
+      "Pass the holdfast client, and send begin and commit on one client of the pool",
+  );
+}
+
+/**
+ * Whether a client gets a real connection of `pg`. The replication protocol and a socket given as `stream` can be
+ * neither routed nor retried.
+ */
+export function needsOwnConnection({ config: { stream }, resolved }: Server): boolean {
+  return Boolean(resolved.replication || stream && typeof stream !== "function");
+}
+
+export const NO_SESSIONS: string =
+  "With `replication`, or a socket as `stream`, a client uses a connection of pg itself, where neither sessions nor " +
+  "requireTenant apply. Give `stream` a function that returns the socket, and replication a client of its own";
+
 /** Fields that a spread can miss: pg-pool and Knex hide the password, and a class may have getters. */
 const FIELDS = ["connectionString", "host", "port", "database", "user", "password", "ssl"] as const;
 
@@ -45,6 +68,7 @@ export function copyConfig<Config extends ClientConfig>(
   given: string | Config | undefined,
 ): Config {
   if (typeof given === "string") return { connectionString: given } as Config;
+  refuseTransaction(given);
   const copy = { ...given } as Config;
   for (const name of FIELDS) if (given?.[name] !== undefined) Reflect.set(copy, name, given[name]);
   return copy;

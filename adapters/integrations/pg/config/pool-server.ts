@@ -6,7 +6,7 @@
 
 import { UsageError } from "../../../../src/errors.ts";
 import type { PgDriver } from "../driver.ts";
-import type { PoolConfig, Server } from "./config.ts";
+import { needsOwnConnection, NO_SESSIONS, type PoolConfig, type Server } from "./config.ts";
 import type { Source } from "./source.ts";
 
 const DIFFERS =
@@ -67,6 +67,7 @@ export class PoolServer {
    */
   expose(): void {
     if (this.#hasOthers) throw new UsageError(DIFFERS);
+    if (needsOwnConnection(this.#current())) throw new UsageError(NO_SESSIONS);
     this.#isExposed = true;
   }
 

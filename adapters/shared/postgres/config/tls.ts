@@ -54,6 +54,18 @@ export function isLoopback(host: string): boolean {
     host === "::1" || (host.startsWith("127.") && IPV4.test(host));
 }
 
+/** The strongest mode that all of the plans meet. */
+export function weakestMode(plans: readonly TlsPlan[]): TlsMode | undefined {
+  const modes = new Set(plans.map(modeOfPlan));
+  return TLS_MODES.find((mode) => modes.has(mode));
+}
+
+function modeOfPlan(plan: TlsPlan): TlsMode {
+  if (!plan.on || plan.orClear) return "disable";
+  if (plan.options.rejectUnauthorized === false) return "require";
+  return plan.options.checkServerIdentity ? "verify-ca" : "verify-full";
+}
+
 export function isTlsMode(value: unknown): value is TlsMode {
   return TLS_MODES.some((mode) => mode === value);
 }

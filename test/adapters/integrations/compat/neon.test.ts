@@ -131,12 +131,41 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
     expect(await error).toMatchObject({ name: "NeonDbError", sourceError: reason });
   });
 
+  test("an option that the driver drops is refused if it decides rights or values", async () => {
+    const requests = recorded(), sql = neon(url), types = { getTypeParser: () => String };
+    const withParameters = (search: string) => Object.assign(new URL(url), { search }).href;
+    const ofAnn = neon(url, { authToken: "Ann" }), ofBob = neon(url, { authToken: "Bob" });
+    const refused: [string, () => unknown][] = [
+      ["parameter options", () => neon(withParameters("options=-c%20role%3Dreader"))`select 1`],
+      [
+        "parameter options",
+        () => neon(withParameters("options=-c%20default_transaction_read_only%3Don"))`select 1`,
+      ],
+      ["parameter search_path", () => neon(withParameters("search_path=acme"))`select 1`],
+      ["option types", () => neon(url, { types })],
+      ["option types", () => sql.transaction([sql`select 1`], { types })],
+      ["another authToken", () => sql.transaction([sql.query("select 1", [], { authToken: "a" })])],
+      ["another database", () => sql.transaction([sql.query("select 1", [], { database: "b" })])],
+      ["another authToken", () => ofAnn.transaction([ofBob`select 1`])],
+    ];
+    for (const [part, send] of refused) {
+      await expect(async () => await send()).rejects.toThrow(part);
+    }
+    expect(requests).toEqual([]);
+  });
+
+  test("the parameters of Neon's and Prisma's URLs pass, and so do statements of an equal tag", async () => {
+    const search = "sslmode=require&channel_binding=require&schema=public&options=endpoint%3Dep-a";
+    const tag = () => neon(Object.assign(new URL(url), { search }).href);
+    expect(await tag().transaction([tag()`select 1 as n`])).toEqual([[{ n: 1 }]]);
+  });
+
   test("each request has its own token, options of fetch and address", async () => {
     const requests = recorded();
     neonConfig.fetchEndpoint = DEFAULT_ENDPOINT;
     let calls = 0;
     const address =
-      "postgres://app:pw@ep-a.eu.aws.neon.tech/shop?sslmode=require&options=-c%20search_path%3Dother";
+      "postgres://app:pw@ep-a.eu.aws.neon.tech/shop?sslmode=require&options=-c%20lock_timeout%3D5s";
     const sql = neon(address, {
       authToken: () => `token${++calls}`,
       fetchOptions: { priority: "high" },

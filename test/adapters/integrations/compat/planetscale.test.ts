@@ -403,6 +403,11 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
     });
   });
 
+  test("a cast applies beside a configuration too", async () => {
+    const client = new compat.Client(config(), { cast: (_, value) => `<${value}>` });
+    expect((await client.execute("select 1 as n")).rows).toEqual([{ n: "<1>" }]);
+  });
+
   describe("with a holdfast client in place of the configuration", () => {
     const SERVER = "select cast(@@server_id as char) as id";
 

@@ -172,4 +172,9 @@ describe.skipIf(missing)(`Drizzle over PlanetScale ${missing ?? ""}`, () => {
       cause: { code: "QUERY" },
     });
   });
+
+  test("withConsistentSnapshot is refused", async () => {
+    await expect(orm.transaction(async () => {}, { withConsistentSnapshot: true } as never))
+      .rejects.toThrow("withConsistentSnapshot cannot be applied");
+  });
 });

@@ -127,4 +127,13 @@ describe.skipIf(missing)(`Kysely over PlanetScale ${missing ?? ""}`, () => {
     expect(tables.map(({ name }) => name)).toContain("pets");
     expect((await migrator.migrateDown()).error).toBeUndefined();
   });
+
+  test("an option that the dialect cannot apply is refused", () => {
+    const create = (options: object) => () => new HoldfastDialect(db, options);
+    expect(create({ types: { getTypeParser: () => String } })).toThrow("the option cast");
+    expect(create({ onCreateConnection() {} })).toThrow(
+      "cannot apply the option onCreateConnection",
+    );
+    expect(create({ types: undefined, cursor: class {} })).not.toThrow();
+  });
 });

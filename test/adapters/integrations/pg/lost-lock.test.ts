@@ -31,19 +31,19 @@ await other.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity 
 /** Without this, the other connection keeps the process alive until the error. */
 const GO_ON = `await own.query("select 1").catch(() => {}); await other.end(); await own.end();`;
 
-/** Each job has a lock or a channel, catches a timeout or an abort, and prints whether its client still answers. */
+/** Each job has a lock or a channel, catches a timeout or an abort, and prints its code and whether its client still answers. */
 const CANCELLED = `
 import { promisify } from "node:util";
 import { Client, Pool } from "./adapters/integrations/pg/mod.ts";
 const config = { connectionString: process.argv[1], query_timeout: 2000 }, SLOW = "select pg_sleep(60)";
 const LOCK = "select pg_advisory_lock_shared(20)";
-let key = 20;
+let key = 100;
 async function job(kind, texts) {
   const pool = kind === "Client" ? undefined : new Pool({ ...config, max: 1 });
   const client = kind === "pool.query" ? pool : await (pool ?? new Client(config)).connect();
   const query = kind === "callback" ? promisify(client.query.bind(client)) : (text) => client.query(text);
   for (const text of texts) await query(text);
-  const slow = () => query(SLOW).catch(() => {});
+  const slow = () => query(SLOW).catch((error) => console.log(error.code));
   await (kind === "abort" ? pool.holdfast.withSession(slow, { signal: AbortSignal.timeout(200) }) : slow());
   if (texts.includes("begin")) await query("rollback");
   if (client !== pool) console.log(await query("select 1").then(() => "answers", () => "refuses"));
@@ -52,7 +52,7 @@ async function job(kind, texts) {
   await (pool ?? client).end();
 }
 await Promise.all(["Client", "Pool", "callback", "abort", "pool.query"].flatMap((kind) =>
-  [[LOCK], ["listen news"], [LOCK, "begin"], ["select take(" + ++key + ")"]].map((texts) => job(kind, texts))
+  [[LOCK], ["listen news"], [LOCK, "begin"], ["select take(" + ++key + ")"], ["select take(" + ++key + ")", "begin"]].map((texts) => job(kind, texts))
 ));
 `;
 
@@ -90,13 +90,36 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
   });
 
-  test("by a caught timeout or abort ends the client with a warning, and not the process", async () => {
+  test("by a caught timeout or abort is the statement's error, and ends the client but not the process", async () => {
     const args = ["--input-type=module", "-e", CANCELLED, at.cluster.primary.url()];
-    expect(await run("node", args, ROOT)).toMatchObject({
-      code: 0,
-      stdout: "refuses\n".repeat(16),
-      stderr: expect.stringContaining("advisory locks and LISTENs have ended"),
+    const { code, stdout, stderr } = await run("node", args, ROOT);
+    expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+    expect(stdout.trim().split("\n").toSorted())
+      .toEqual([...Array(25).fill("LOCKS_LOST"), ...Array(20).fill("refuses")]);
+  });
+
+  test("by another caller's timeout is also an error of the pool", async () => {
+    const pool = at.pool({ max: 1, query_timeout: 1_000 });
+    await pool.query("listen news");
+    const heard = once(pool, "error");
+    await expect(pool.query("select pg_sleep(60)")).rejects.toMatchObject({
+      code: "LOCKS_LOST",
+      cause: { message: "Query read timeout" },
     });
+    expect(await heard).toMatchObject([{ code: "LOCKS_LOST" }, {}]);
+    await pool.end();
+  });
+
+  test.for([
+    ["select twice(1)", "select pg_sleep(60)"],
+    ["create temp table mine ()", "select twice(1)", "select pg_sleep(60)"],
+    ["select 1", "select pg_advisory_lock(7)"],
+  ])("by a timeout has the error of pg if there was no lock: %s", async (texts) => {
+    const pool = at.pool({ query_timeout: 1_000 }), client = await pool.connect();
+    for (const text of texts.slice(0, -1)) await client.query(text);
+    await expect(client.query(texts.at(-1)!)).rejects.toThrow(/^Query read timeout$/);
+    client.release();
+    await pool.end();
   });
 
   test("ends the process if a lock that was taken after a timeout is lost", async () => {

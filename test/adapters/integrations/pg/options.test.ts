@@ -1,7 +1,7 @@
 /** The options that an application keeps when it changes `new pg.Pool(options)` to `new Pool(db, options)`. */
 
 import pg from "pg";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../../../mod.ts";
@@ -101,8 +101,7 @@ describe.skipIf(whyNoCluster() !== undefined)("the options of pg.Pool", () => {
   test("Client: the pool creates clients of the given class, which still run over holdfast", async () => {
     class Own extends pg.Client {}
     await using db = client();
-    using _quiet = vi.spyOn(console, "warn").mockImplementation(() => {});
-    const connectionString = "postgres://127.0.0.1:1/other?sslmode=verify-full";
+    const connectionString = cluster.primary.url();
     const pool = new Pool(db, { Client: Own, connectionString } as PoolOptions);
     const one = await pool.connect();
     expect(one).toBeInstanceOf(Own);
@@ -133,20 +132,5 @@ describe.skipIf(whyNoCluster() !== undefined)("the options of pg.Pool", () => {
     const pool = new Pool(db, { Client: Late, connectionTimeoutMillis: 1 });
     await expect(pool.connect()).rejects.toThrow(/connection timeout/);
     expect(pool.totalCount).toBe(0);
-  });
-
-  test("connection options are ignored, and a warning names them without their values", async () => {
-    using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    await using db = client();
-    await new Pool(db, { max: 2, host: undefined } as PoolOptions).end();
-    expect(warn).not.toHaveBeenCalled();
-    const connectionString = "postgres://127.0.0.1:1/other?sslrootcert=missing.pem";
-    const kept = { statement_timeout: 100, password: "secret", connectionString } as PoolOptions;
-    const pool = new Pool(db, kept);
-    expect((await pool.query("show statement_timeout")).rows).toEqual([{ statement_timeout: "0" }]);
-    await pool.end();
-    await new Pool(db, kept).end();
-    expect(warn.mock.calls).toEqual([[expect.stringContaining("password, statement_timeout")]]);
-    expect(warn.mock.calls[0]?.[0]).not.toContain("secret");
   });
 });

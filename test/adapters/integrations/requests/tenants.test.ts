@@ -21,7 +21,7 @@ import {
   newToken,
 } from "../../../../adapters/apps/http/mod.ts";
 import { HoldfastDialect } from "../../../../adapters/integrations/kysely/mod.ts";
-import { Pool, prismaSessions } from "../../../../adapters/integrations/pg/mod.ts";
+import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { type Holdfast, sessionMiddleware, sessionPerRequest } from "../../../../mod.ts";
 import * as core from "../../../../src/entries/core.ts";
 import { TENANT_FILES } from "../../../package/examples/next-tenants.ts";
@@ -373,14 +373,6 @@ describe.skipIf(missing)("a tenant for each request", () => {
       await strict.tokens.prepare();
       await using _subscription = await strict.listen("news", () => {});
       expect(await strict.tokens.prune({ olderThanMs: 0 })).toBe(0);
-    });
-
-    test("refuses a read of Prisma that has not passed prismaSessions", async () => {
-      const query = () =>
-        pool.query('SELECT "public"."doc"."n" FROM "public"."doc" OFFSET $1', [0]);
-      const { query: hooks } = prismaSessions(strict);
-      await strict.withSession(() => hooks.$allOperations({ args: {}, query }), as("t1"));
-      await expect(strict.withSession(query, as("t1"))).rejects.toThrow("prismaSessions");
     });
 
     test("is never ignored", async () => {

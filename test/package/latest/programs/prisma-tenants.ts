@@ -26,3 +26,37 @@ for (const prisma of [extended, original as unknown as typeof extended]) {
     ),
   );
 }
+
+// Without the extension nothing runs, also not in the context of a caller without a tenant.
+const unextended = create(), text = crypto.randomUUID();
+const calls = [
+  () => unextended.owned.findUnique({ where: { id: 1 } }),
+  () => unextended.$transaction([unextended.notes.create({ data: { text } })]),
+  () =>
+    unextended.$transaction([
+      unextended.notes.count(),
+      unextended.notes.create({ data: { text } }),
+    ]),
+  () =>
+    unextended.$transaction([unextended.$executeRaw`insert into notes (text) values (${text})`]),
+  () => unextended.$transaction((tx) => tx.notes.create({ data: { text } })),
+];
+for (const call of calls) {
+  const refused = () => assert.rejects(async () => await call(), /prismaSessions/);
+  await Promise.all(
+    [1, 2].map((id) => db.withSession(refused, { settings: { "app.tenant": id } })),
+  );
+  await Promise.all([refused(), db.withSession(refused, { settings: { "app.tenant": 1 } })]);
+}
+assert.equal(await extended.notes.count({ where: { text } }), 0);
+
+// A PrismaClient for each request, and one on a client that has no tenants.
+await db.withSession(async () => {
+  const ofRequest = create().$extends(prismaSessions(db));
+  assert.deepEqual(await ofRequest.$transaction((tx) => tx.owned.findMany()), [{ id: 3 }]);
+}, { settings: { "app.tenant": 3 } });
+await using plain = open();
+const withoutTenants = new PrismaClient({ adapter: new PrismaPg(new Pool(plain)) });
+await plain.withSession(() => withoutTenants.$transaction([withoutTenants.notes.count()]), {
+  settings: { application_name: "report" },
+});

@@ -267,6 +267,12 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
     expect(await program(dropIn)).toEqual(await program(driver));
   });
 
+  test("with poolQueryViaFetch a pool's query keeps the settings of its configuration", async () => {
+    neonConfig["poolQueryViaFetch"] = true;
+    const { rows } = await poolOf({ options: "-c search_path=shop" }).query("show search_path");
+    expect(rows).toEqual([{ search_path: "shop" }]);
+  });
+
   test.each([false, true])("pool.query() refuses begin, with poolQueryViaFetch: %s", async (is) => {
     neonConfig["poolQueryViaFetch"] = is;
     await expect(poolOf().query("/* traced */ begin")).rejects.toMatchObject({
