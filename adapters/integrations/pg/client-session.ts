@@ -560,7 +560,7 @@ export class ClientSession implements HoldingClient {
       this.#listener.lost(fatal, hadLocks && !this.#lost.isToldByStatement(error));
     };
     // The catalog may show the lock only after the loss of other state was reported.
-    if (this.#loss && hadLocks) nextTick(report);
+    if (this.#loss && hadLocks && !this.#lost.waiting) nextTick(report);
     this.#loss ??= new SessionLoss(error, endsTransaction, isAbort, report);
   }
 }

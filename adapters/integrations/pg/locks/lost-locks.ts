@@ -6,6 +6,8 @@
  * @module
  */
 
+import { isHoldfastError } from "../../../../src/errors.ts";
+
 const LOCKS_LOST =
   "That closed the client's connection, so its advisory locks and LISTENs have ended. Stop the work that relies on " +
   "them, and take them again on another client. A statement_timeout keeps the connection";
@@ -53,7 +55,9 @@ export class LostLocks {
   }
 }
 
-function locksLost(cause: Error): Error {
-  const error = new Error(`${cause.message.replace(/\.$/, "")}. ${LOCKS_LOST}`, { cause });
+/** As in the other errors of `holdfast/pg`, the `cause` is holdfast's, which says whether the statement ran. */
+function locksLost(thrown: Error): Error {
+  const cause = isHoldfastError(thrown) ? thrown : thrown.cause ?? thrown;
+  const error = new Error(`${thrown.message.replace(/\.$/, "")}. ${LOCKS_LOST}`, { cause });
   return Object.assign(error, { code: "LOCKS_LOST" });
 }

@@ -104,7 +104,8 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     const heard = once(pool, "error");
     await expect(pool.query("select pg_sleep(60)")).rejects.toMatchObject({
       code: "LOCKS_LOST",
-      cause: { message: "Query read timeout" },
+      message: expect.stringMatching(/^Query read timeout\. /),
+      cause: { kind: "timeout" },
     });
     expect(await heard).toMatchObject([{ code: "LOCKS_LOST" }, {}]);
     await pool.end();
