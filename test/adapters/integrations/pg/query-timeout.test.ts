@@ -112,7 +112,8 @@ describe.skipIf(whyNoCluster() !== undefined)("query_timeout", () => {
     const client = await pool.connect();
     const lost = new Promise((resolve) => client.once("error", resolve));
     await client.query("listen news");
-    await expect(client.query("select pg_sleep(600)")).rejects.toMatchObject(TIMED_OUT);
+    const slow = client.query("select pg_sleep(600)");
+    await expect(slow).rejects.toMatchObject({ code: "LOCKS_LOST" });
     expect(await lost).toMatchObject({ message: "Connection terminated unexpectedly" });
     client.release();
   });
