@@ -33,6 +33,7 @@ const ADAPTERS: Record<string, (db: Holdfast | Session) => Promise<SqlDriverAdap
     Object.assign(await new PrismaNeon({}).connect(), { client: ending(new neon.Pool(db)) }),
   "Neon over HTTP": async (db) =>
     Object.assign(await new PrismaNeonHttp("postgres://app@127.0.0.1/unused", {}).connect(), {
+      // oxlint-disable-next-line typescript/unbound-method -- the adapter detaches it too
       client: neon.neon(db).query,
     }),
 };
@@ -95,12 +96,13 @@ describe.skipIf(missing)("Prisma 7", () => {
   test("other callers that ask for arrays with their own parsers are not taken for it", async () => {
     const entry = pgTable("entry", { tenant: text() }), pool = ending(new Pool(db));
     const read = { text: "select tenant from entry", values: [], rowMode: "array" as const };
-    await db.withSession(async () => {
-      await overPg(pool).select().from(entry);
-      await overNeon(ending(new neon.Pool(db))).select().from(entry);
-      await overHttp(neon.neon(db) as never).select().from(entry);
-      await pool.query({ name: "read", ...read, types: pg.types });
-      await pool.query({ ...read, types: { getTypeParser: () => String } });
-    }, of("Ann"));
+    const seen = await db.withSession(async () => [
+      await overPg(pool).select().from(entry),
+      await overNeon(ending(new neon.Pool(db))).select().from(entry),
+      await overHttp(neon.neon(db) as never).select().from(entry),
+      (await pool.query({ name: "read", ...read, types: pg.types })).rows,
+      (await pool.query({ ...read, types: { getTypeParser: () => String } })).rows,
+    ], of("Ann"));
+    expect(seen).toEqual([[], [], [], [], []]);
   });
 });

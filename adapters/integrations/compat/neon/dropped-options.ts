@@ -47,7 +47,7 @@ export function refuseTypes({ types }: { readonly types?: unknown }): void {
  */
 export function refuseOtherLogin(names: readonly string[], own: object, ofRequest: object): void {
   const name = names.find((one) => {
-    const [asked, used]: unknown[] = [Reflect.get(own, one), Reflect.get(ofRequest, one)];
+    const asked: unknown = Reflect.get(own, one), used: unknown = Reflect.get(ofRequest, one);
     // Programs make a tag for each use, each with a new function for the same token.
     const areFunctions = typeof asked === "function" && typeof used === "function";
     return asked !== undefined && asked !== used && !areFunctions;

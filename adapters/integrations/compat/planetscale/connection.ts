@@ -107,7 +107,7 @@ export function connect(target: Config | Holdfast | Session, values?: ValueConfi
 
 function sourceOf(target: Config | Holdfast | Session, values?: ValueConfig): Source {
   const db = clientIn(target, "mysql");
-  if (!db) return { db, config: values ? { ...target, ...values } as Config : target as Config };
+  if (!db) return { db, config: values ? { ...target as Config, ...values } : target as Config };
   checkOwnClient(db, values ?? {});
   return { db, config: values ?? {} };
 }

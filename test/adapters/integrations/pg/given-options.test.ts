@@ -136,7 +136,7 @@ describe.skipIf(whyNoCluster() !== undefined)("an option of pg", () => {
       async (address?: string) => {
         const builder = knex({ client: "pg", connection: address ?? {}, log: { warn() {} } });
         builder.client.driver = driver;
-        await builder.raw("select 1").finally(() => builder.destroy());
+        await Promise.resolve(builder.raw("select 1")).finally(() => builder.destroy());
       },
     ];
     for (const run of tools) {
@@ -152,7 +152,7 @@ describe.skipIf(whyNoCluster() !== undefined)("an option of pg", () => {
     const check = async (tx: unknown) => {
       const module = withHoldfast(db);
       for (const Class of [Pool, Client, neon.Pool, neon.Client, module.Pool, module.Client]) {
-        expect(() => new Class(tx as never)).toThrow(refusal("cannot join a transaction"));
+        expect(() => Reflect.construct(Class, [tx])).toThrow(refusal("cannot join a transaction"));
       }
       expect(() => withHoldfast(tx as never)).toThrow(refusal("cannot join a transaction"));
     };
