@@ -136,7 +136,11 @@ describe.skipIf(whyNoCluster() !== undefined)("an option of pg", () => {
       async (address?: string) => {
         const builder = knex({ client: "pg", connection: address ?? {}, log: { warn() {} } });
         builder.client.driver = driver;
-        await Promise.resolve(builder.raw("select 1")).finally(() => builder.destroy());
+        try {
+          await builder.raw("select 1");
+        } finally {
+          await builder.destroy();
+        }
       },
     ];
     for (const run of tools) {
