@@ -33,6 +33,8 @@ const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     ["ERR_OPTION_NOT_IMPLEMENTED", MISCONFIGURED],
     // The pool object's binding belongs to another class, or its options do not contain the endpoint.
     ["POOL_MISBOUND", MISCONFIGURED],
+    // A pooler has dropped a setting of the login that decides rights or values.
+    ["SETTING_DROPPED", MISCONFIGURED],
     // The server does not speak TLS.
     ["EPROTO", MISCONFIGURED],
     // postgres.js: the server could not prove that it knows the password, or asks for an unsupported login

@@ -129,8 +129,7 @@ export class NeonConnection extends HealthChecks implements Connection {
     options: RunOptions,
   ): Promise<Answer<R>> {
     const check = this.takeCheck();
-    const answer = this.#parts.target.authToken !== undefined && this.#holder === undefined &&
-        needsSession(text, params, options)
+    const answer = this.#parts.target.authToken !== undefined && needsSession(text, params, options)
       ? this.#runWithToken(check, text, options)
       : this.#runChecked(check, text, params, options);
     // The row type is the caller's assertion and cannot be checked.
@@ -154,8 +153,6 @@ export class NeonConnection extends HealthChecks implements Connection {
     if (isPoolerAddress(target)) return false;
     // Neon's proxy makes up the process id of the login, as a pooler does (`proxy/src/proxy/mod.rs`).
     const text = NEON_HOST.test(target.host) ? "" : "select pg_catalog.pg_backend_pid()";
-    // With a token, only the empty statement opens the session.
-    if (text !== "" && target.authToken !== undefined) await this.run("", [], { prepare: false });
     const { rows: [row] } = await this.run<RawRow>(text, [], { prepare: false, raw: true });
     return text === "" || Number(row?.[0]) === this.#holder?.session?.key?.pid ||
       undefined;
@@ -201,10 +198,7 @@ export class NeonConnection extends HealthChecks implements Connection {
     options: RunOptions,
   ): Promise<Answer> {
     const statements = statementsOfScript(text)?.map((one) => ({ text: one, params: [] }));
-    // The core opens the session of a reserved connection with the empty statement.
-    if (statements === undefined || text === "" && this.#parts.target.hasSessions) {
-      return await this.#runChecked(check, text, [], options);
-    }
+    if (statements === undefined) return await this.#runChecked(check, text, [], options);
     // A single statement gets no transaction block, in which a procedure could not commit.
     return await (statements.length > 1
       ? this.#runAsBatch(statements, options, check)
@@ -365,7 +359,7 @@ export class NeonConnection extends HealthChecks implements Connection {
         if (!cannotRunInTransaction(error, target)) throw error;
       }
     }
-    if (!target.hasSessions) throw noSession();
+    if (target.authToken !== undefined) throw noSession();
     const { text, params, readOnly, transfer, decode } = statement;
     const user = { listeners: this, lost: (failure: Failure) => this.#fail(failure) };
     const holder = this.#holder ??= new SessionHolder(this.#parts, user, this.idleSessions);

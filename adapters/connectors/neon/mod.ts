@@ -83,7 +83,7 @@ export interface NeonConnector extends Connector {
   readonly name: "neon";
   readonly dialect: "postgres";
   readonly transport: "http";
-  /** `false` with an `authToken` that is a function, or has no password beside it. */
+  /** `false` with an `authToken`. */
   readonly transactions: true;
   readonly problems: readonly ConnectorProblem[];
   readonly scalesToZero: boolean;
@@ -106,6 +106,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
   const cancels = new Cancels();
   const memory = { lags: new Lags(), refusals: new Refusals() };
   const facts = {};
+  const hasSessions = target.authToken === undefined;
   const secrets = fixedSecrets(target);
   const open = connectLazily((options) =>
     new NeonConnection({ target, secrets, options, cancels, memory, facts })
@@ -117,7 +118,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     ...prerenderGate(),
     mayNeedCaller: secrets === undefined || target.fetch !== undefined,
     // The declared type stays `true`, because programs may depend on it.
-    transactions: target.hasSessions as true,
+    transactions: hasSessions as true,
     places: true,
     appliesSettings: true,
     types: target.types,
@@ -125,7 +126,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     valueOptions: target.valueOptions,
     batches: true,
     hasPortals: true,
-    listens: target.hasSessions,
+    listens: hasSessions,
     problems,
     serverAddress: { hosts: [`${host}:${port}`], urls, database, user, options },
     scalesToZero: target.scalesToZero,

@@ -44,8 +44,8 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 export interface NeonOptions {
   /**
    * The connection string from Neon's console: `postgres://user:password@ep-name.region.aws.neon.tech/database`. The
-   * query parameters `application_name` and `options` are supported. `sslmode` and other TLS parameters have no effect,
-   * because Neon is always reached over TLS.
+   * query parameters `application_name` and `options` are supported. `sslmode` has no effect, because Neon is always
+   * reached over verified TLS. An authority of your own in `sslrootcert` is refused.
    */
   readonly url: string;
   /** Overrides the password in the URL. */
@@ -53,7 +53,7 @@ export interface NeonOptions {
   /**
    * A JWT from a provider that Neon trusts, or a function that returns one and runs in the asynchronous context of
    * each call. Statements, scripts and batches are sent with the token. Transactions, `reserve()`, streams and `listen()`
-   * log in with the password. They are refused if there is none, or if this is a function.
+   * are refused, because they would have the rights of the password.
    */
   readonly authToken?: Password;
   /**
@@ -104,9 +104,8 @@ export interface NeonTarget {
   readonly database: string;
   readonly user: string;
   readonly password: Password | undefined;
+  /** With a token no WebSocket is opened: it would log in with the password, and have its rights. */
   readonly authToken: Password | undefined;
-  /** Whether a WebSocket may log in with the password. A caller who has a token of their own must not get its rights. */
-  readonly hasSessions: boolean;
   readonly options: string | undefined;
   /** The session settings in the URL's `options`, which each HTTP request applies. `undefined` if there are none. */
   readonly startup: StartupOptions | undefined;
@@ -172,7 +171,6 @@ function targetOf(
     user,
     password,
     authToken,
-    hasSessions: authToken === undefined || typeof authToken === "string" && Boolean(password),
     options: url.get("options"),
     startup: startupOf(url.get("options"), problems),
     applicationName: options.applicationName ?? url.get("application_name") ?? "holdfast",

@@ -8,18 +8,18 @@
  */
 
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
+import { readCommandLine, type Setting } from "../../shared/postgres/config/command-line.ts";
 
 /** The settings that each HTTP request has to apply. */
 export interface StartupOptions {
   /** Names and values, for `set_config`. */
-  readonly settings: readonly (readonly [name: string, value: string])[];
+  readonly settings: readonly Setting[];
   /** The `default_transaction_*` settings, which must be known before the transaction begins. */
   readonly terms: Partial<TransactionTerms>;
 }
 
 /** Matches the arguments for Neon's proxy: `endpoint=…`, `project=…`, `neon_…:…`. */
 const FOR_PROXY = /^(?:endpoint|project)=|^neon_\w+:/;
-const SETTING = /^(?:-c|--)([\w.-]+)=([^]*)$/;
 
 const LEVELS: ReadonlySet<string> = new Set<Isolation>([
   "read committed",
@@ -29,18 +29,11 @@ const LEVELS: ReadonlySet<string> = new Set<Isolation>([
 
 /** Parses `options`. Returns `undefined` if an argument is neither a setting nor meant for Neon's proxy. */
 export function readStartupOptions(options: string): StartupOptions | undefined {
-  // Whitespace separates arguments, and a backslash escapes the next character.
-  const args = (options.match(/(?:[^\s\\]|\\[^])+/g) ?? [])
-    .map((arg) => arg.replaceAll(/\\([^])/g, "$1"));
-  const settings: (readonly [string, string])[] = [];
+  const { settings: all, others } = readCommandLine(options);
+  if (!others.every((arg) => FOR_PROXY.test(arg))) return undefined;
+  const settings: Setting[] = [];
   let terms: Partial<TransactionTerms> = {};
-  for (let at = 0; at < args.length; at++) {
-    const arg = args[at] ?? "";
-    if (FOR_PROXY.test(arg)) continue;
-    const [, name, value = ""] = SETTING.exec(arg === "-c" ? `-c${args[++at]}` : arg) ?? [];
-    if (name === undefined) return undefined;
-    // PostgreSQL reads a dash in a name as an underscore, and ignores letter case.
-    const setting = name.replaceAll("-", "_");
+  for (const [setting, value] of all) {
     const term = termOf(setting.toLowerCase(), value.toLowerCase());
     if (term === undefined) settings.push([setting, value]);
     else terms = { ...terms, ...term };

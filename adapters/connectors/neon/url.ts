@@ -12,6 +12,12 @@ import {
   readConnectionString,
 } from "../../shared/postgres/config/connection-string.ts";
 import type { Conninfo } from "../../shared/postgres/config/conninfo.ts";
+import { argumentOf, type Setting } from "../../shared/postgres/config/command-line.ts";
+import {
+  impliedSetting,
+  namesPublicAuthorities,
+  remedyFor,
+} from "../../shared/postgres/config/other-drivers.ts";
 
 const EXAMPLE = "a URL like postgres://user:password@ep-name.region.aws.neon.tech/database";
 
@@ -19,29 +25,46 @@ const EXAMPLE = "a URL like postgres://user:password@ep-name.region.aws.neon.tec
 export function readUrl(text: string, problems: ConnectorProblem[]): Conninfo {
   const parameters = readConnectionString(text, EXAMPLE, problems);
   if (parameters === undefined) return new Map();
-  for (const name of parameters.keys()) {
-    // Parameters of other clients, such as their timeouts, are ignored: holdfast's own timeouts apply.
-    if (!KNOWN.has(name)) refuseUnlessForeign(name, text, problems);
+  const options = parameters.has("options") ? [parameters.get("options")] : [];
+  for (const [name, value] of parameters) {
+    const implied = impliedSetting(name, value);
+    if (implied !== undefined) options.push(argumentOf(implied));
+    else if (!KNOWN.has(name)) refuseUnlessForeign([name, value], text, problems);
+  }
+  if (!namesPublicAuthorities(parameters.get("sslrootcert") ?? "system")) {
+    const allowed = "system, or no value: fetch and WebSocket trust the runtime's authorities";
+    problems.push({ path: "url?sslrootcert", value: "a file", allowed });
   }
   if (parameters.get("host")?.includes(",") === true) {
     problems.push({ path: "url", value: "several hosts", allowed: "one host for each endpoint" });
   }
-  return parameters;
+  return options.length === 0 ? parameters : new Map(parameters).set("options", options.join(" "));
 }
 
 /** The parameters that the connector uses, and the TLS parameters, which it ignores: certificates are always verified. */
 const KNOWN: ReadonlySet<string> = new Set([
   ..."host port dbname user password application_name options".split(" "),
   ..."sslmode ssl sslnegotiation sslrootcert channel_binding".split(" "),
+  // Their default, `public`, implies no setting.
+  ..."schema currentSchema".split(" "),
 ]);
 
 /**
- * Reports an unknown URL parameter, unless it is an option of another client library. A server setting is reported too:
+ * Reports an unknown URL parameter, unless it is an option of another client library that decides nothing. A server setting is reported too:
  * Neon's proxy forwards no settings for HTTP requests, so the setting would apply only to transactions, which use a
  * WebSocket.
  */
-function refuseUnlessForeign(name: string, text: string, problems: ConnectorProblem[]): void {
+function refuseUnlessForeign(
+  [name, given]: Setting,
+  text: string,
+  problems: ConnectorProblem[],
+): void {
   const meaning = meaningOf(name);
+  if (name === "target_session_attrs" || meaning === "foreign" && remedyFor(name, given)) {
+    const allowed = 'a URL without it, or the connector of "holdfast/postgres"';
+    problems.push({ path: `url?${name}`, value: "a parameter that Neon cannot apply", allowed });
+    return;
+  }
   if (meaning === "foreign") return;
   // A setting's name is not shown, because it could be part of a password.
   const [value, allowed] = meaning === "setting"

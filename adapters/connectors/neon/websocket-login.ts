@@ -5,12 +5,20 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
+import type { Answer } from "../../../src/model/result.ts";
+import type { RunQuery } from "../../shared/postgres/admin/internal-query.ts";
 import type { ConnectDeadline } from "../../shared/postgres/connecting/connect-deadline.ts";
-import { clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
+import { confirmSettings } from "../../shared/postgres/connecting/dropped-settings.ts";
+import {
+  alreadyEndedFailure,
+  clientFailure,
+  connectionFailure,
+  socketFailure,
+} from "../../shared/postgres/protocol/failure.ts";
 import { requestLimit } from "../../shared/runtimes/request-limit.ts";
 import { type DriverClass, type DriverClient, loadDriver } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
-import { NEON_HOST } from "./hosts.ts";
+import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
 import { loginRefusal } from "./http-errors.ts";
 import type { NeonTarget, WebSocketClass } from "./options.ts";
 import { answerScram } from "./scram.ts";
@@ -52,8 +60,28 @@ export async function openWebSocketSession(login: Login): Promise<WebSocketSessi
   const { protocol, hostname } = new URL(login.target.webSocketUrl);
   const isPipelined = protocol === "wss:" &&
     (login.facts.asksForCleartext ?? NEON_HOST.test(hostname));
-  return await logIn(login, Client, isPipelined) ??
+  const session = await logIn(login, Client, isPipelined) ??
     await logIn(login, Client, false) as WebSocketSession;
+  const { target } = login;
+  // Neon's own proxy passes `options` on to a compute.
+  const mayDrop = isPoolerAddress(target) || !NEON_HOST.test(target.host);
+  if (target.options !== undefined && mayDrop) await confirmOptions(session, login);
+  return session;
+}
+
+async function confirmOptions(
+  session: WebSocketSession,
+  { target, deadline }: Login,
+): Promise<void> {
+  const runQuery: RunQuery = async (text, _prepare, params = []) =>
+    (await session.run({ text, params, isInternal: true }))[0] as Answer; // one statement has one answer
+  const pooled = { isSupavisor: false, runQuery, reported: () => undefined };
+  try {
+    await deadline.race(confirmSettings({ options: target.options }, pooled));
+  } catch (error) {
+    session.destroy();
+    throw alreadyEndedFailure(socketFailure(error));
+  }
 }
 
 /** Resolves to `undefined` if the login was pipelined, and the server asks for another method. */

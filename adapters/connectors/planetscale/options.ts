@@ -7,6 +7,7 @@
 import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { Format } from "../../shared/fetch/interpolate.ts";
+import { parameterProblems } from "./url-parameters.ts";
 import type { PlanetscaleCast } from "./values.ts";
 import { kindOf, type Rules } from "../../../src/ports/inspector.ts";
 import { readRawOptions } from "../../shared/postgres/config/raw-options.ts";
@@ -38,9 +39,9 @@ export type PlanetscaleFetch = (
  */
 export interface PlanetscaleOptions {
   /**
-   * `mysql://user:password@host/database` from PlanetScale's console, or `https://user:password@host`. The database and
-   * the query string are ignored, because the password identifies the branch. `http://` connects without TLS, for a
-   * local simulator.
+   * `mysql://user:password@host/database` from PlanetScale's console, or `https://user:password@host`. The database is
+   * ignored, because the password identifies the branch; `database@replica` sets `target`. A parameter that would decide
+   * rights, values or the trusted authority is refused. `http://` connects without TLS, for a local simulator.
    */
   readonly url?: string | undefined;
   /** A host name with an optional port, such as `aws.connect.psdb.cloud`. The connector uses HTTPS. */
@@ -123,7 +124,7 @@ export function readOptions(
       allowed: "no colon",
     });
   }
-  const { target = "primary" } = options;
+  const { target = url.target ?? "primary" } = options;
   if (target !== "primary" && target !== "replica") {
     problems.push({ path: "target", value: "an unknown value", allowed: "primary or replica" });
   }
@@ -150,12 +151,17 @@ function isClient(given: unknown): given is PlanetscaleClient {
 
 /**
  * In `@planetscale/database` the URL overrides the other fields, into which a `Connection` writes the host without its
- * port. Every scheme but `http:` means HTTPS there.
+ * port. Every scheme but `http:` means HTTPS there, and the path and the query mean nothing.
  */
 function optionsOfClient(config: object): PlanetscaleOptions {
   const { url, host, username, password, fetch, cast } = config as Required<PlanetscaleOptions>;
   const address = url
-    ? { url: String(url).replace(/^(?!http:)[\w+.-]+:/i, "https:") }
+    ? {
+      url: String(url).replace(/^(?!http:)[\w+.-]+:/i, "https:").replace(
+        /(?<=\/\/[^/?]*)[/?][^]*/,
+        "",
+      ),
+    }
     : { host, username, password };
   return { ...address, fetch: fetch || undefined, cast: cast || undefined };
 }
@@ -164,6 +170,8 @@ interface UrlParts {
   readonly base?: string;
   readonly username?: string;
   readonly password?: string;
+  /** Vitess's tablet type, after an `@` in the database's name. */
+  readonly target?: string | undefined;
 }
 
 /** Parses the URL. `problems` never quotes the URL, because the password can be anywhere in a malformed URL. */
@@ -179,7 +187,9 @@ function readUrl(text: string, problems: ConnectorProblem[]): UrlParts {
     problems.push({ path: "url", value: "an unsupported scheme", allowed: URL_ALLOWED });
     return {};
   }
+  problems.push(...parameterProblems(url));
   return {
+    target: /(?:@|%40)(\w+)$/.exec(url.pathname)?.[1],
     base: `${url.protocol === "http:" ? "http" : "https"}://${url.host}`,
     username: decoded(url.username, problems),
     password: decoded(url.password, problems),

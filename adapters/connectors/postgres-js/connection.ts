@@ -31,7 +31,8 @@ import {
   unreadable,
 } from "../../shared/postgres/protocol/failure.ts";
 import { meaningOf } from "../../shared/postgres/config/connection-string.ts";
-import { SUPAVISOR, warnOfDroppedSettings } from "../../shared/postgres/connecting/supavisor.ts";
+import { confirmSettings } from "../../shared/postgres/connecting/dropped-settings.ts";
+import { SUPAVISOR } from "../../shared/postgres/connecting/supavisor.ts";
 import { syncWaitWarning } from "../../shared/postgres/protocol/error-fields.ts";
 import { hyperdriveFailure } from "../../shared/postgres/protocol/hyperdrive-errors.ts";
 import { textProblem } from "../../shared/postgres/protocol/unsendable.ts";
@@ -150,14 +151,24 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     // `pg_backend_pid()` equals the process id from the login only on a direct connection: a pooler sends its own id.
     if (Number(processId) === result?.state?.pid) {
       this.#process = { processId: Number(processId), server };
-    } else if (this.#reported.get("application_name") === SUPAVISOR) {
-      // postgres.js also sends the URL's parameters of other libraries, which are no settings.
-      const settings = Object.entries(this.#instance.options.connection)
-        .filter(([name]) => name === "options" || meaningOf(name) === "setting");
-      warnOfDroppedSettings(Object.fromEntries(settings), this.#reported);
     }
     if (this.usable) this.#session = await this.#instance.reserve();
+    if (this.usable && this.isPooled) await this.#confirmSettings();
     if (!this.usable) throw alreadyEndedFailure(this.endedBy);
+  }
+
+  async #confirmSettings(): Promise<void> {
+    const own = this.#parts.target.options.connection ?? {};
+    // postgres.js also sends the URL's parameters of other libraries, which are no settings.
+    const settings = Object.entries(this.#instance.options.connection)
+      .filter(([name]) => name === "options" || name in own || meaningOf(name) === "setting");
+    await confirmSettings(Object.fromEntries(settings), {
+      isSupavisor: this.#reported.get("application_name") === SUPAVISOR,
+      runQuery: this.runQuery,
+      reported: (name) => this.reported(name),
+    }).catch((error: unknown) =>
+      Promise.reject(alreadyEndedFailure(failureOf(error, "connecting")))
+    );
   }
 
   /**

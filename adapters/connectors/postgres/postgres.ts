@@ -79,7 +79,7 @@ function merged(
   if (isUnbound || isBinding(first)) return { ...more, hyperdrive: first };
   if (more === undefined) return first;
   if (typeof first !== "object") return { ...more, url: first };
-  return first?.connectionString === undefined ? first : { ...more, ...first };
+  return first === null || first instanceof Promise ? first : { ...more, ...first };
 }
 
 /** Creates the connector of resolved options. */

@@ -83,6 +83,9 @@ export function readOptions(
     add("dialect", "an unknown value", "postgres or mysql");
   }
   problems.push(...timestampProblems(timestamp));
+  if (dialect === "mysql" && timestamp !== undefined) {
+    add("timestamp", "one", "no value with the dialect mysql, whose times are read as text");
+  }
   const base = (url ?? "").replace(/\/+$/, "");
   return { target: { base, token, dialect, timestamp, fetch: options.fetch }, problems };
 }

@@ -121,7 +121,7 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
       expect(await leftovers()).toEqual([CLEAN, CLEAN, CLEAN, CLEAN]);
     });
 
-    test("the error for a refused startup parameter explains ignore_startup_parameters", async () => {
+    test("the error for a refused startup parameter says where to set it", async () => {
       const connector = postgres(`${pooler.url()}?currentSchema=app`);
       const db = createHoldfast({ endpoints: [{ id: "pooled", connector }], alerts: false });
       open.push(db);
@@ -129,7 +129,7 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
       expect(error).toMatchObject({
         code: "UNAVAILABLE",
         message: expect.stringMatching(
-          /search_path.*ignore_startup_parameters, where it has no effect/,
+          /search_path.*alter role/,
         ),
       });
     });

@@ -104,16 +104,27 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
     });
   });
 
-  test("connect() warns once that ca neither narrows nor widens the trust", async () => {
-    expect(await run({ tls: { ca: PRIVATE_CA } })).toMatchObject({
-      value: { rows: [{ ssl: true }] },
+  test.each([
+    { ca: PRIVATE_CA },
+    { crl: "a list" },
+    { cert: CERTIFICATE, key: KEY },
+    { minVersion: "TLSv1.3" },
+  ])("connect() refuses a TLS option that workerd would ignore: %#", async (tls) => {
+    expect(await run({ tls })).toMatchObject({
+      error: {
+        ...UNREACHED,
+        code: "ERR_OPTION_NOT_IMPLEMENTED",
+        message: expect.stringContaining(`tls: { ${Object.keys(tls).join(", ")} }`),
+      },
     });
-    await using gate = await openGate(tlsServer("S", { cancels: [], secured: [] }));
-    expect(await run({ tls: { ca: PRIVATE_CA, servername: "db.test" } }, gate.url)).toMatchObject({
-      error: { code: "TLS_HANDSHAKE" },
-    });
-    expect(place.takeLogs().join().match(/tls: \{ ca \} is ignored/g)).toHaveLength(1);
   });
+
+  test.each([{}, { ca: "" }, { ca: [] }, { minVersion: "TLSv1.2" }, { servername: "localhost" }])(
+    "connect() accepts %j, which asks for no more than workerd does",
+    async (tls) => {
+      expect(await run({ tls })).toMatchObject({ value: { rows: [{ ssl: true }] } });
+    },
+  );
 
   test("connect() with require fails if the server does not offer TLS", async () => {
     await using gate = await openGate(tlsServer("N", { cancels: [], secured: [] }));

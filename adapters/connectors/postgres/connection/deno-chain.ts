@@ -17,7 +17,6 @@ import {
 } from "../../../shared/postgres/protocol/certificate.ts";
 import { connectFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
-import { warnOnce } from "../../../shared/postgres/protocol/warn-once.ts";
 import { MAX_CHAIN_LENGTH } from "./limits.ts";
 
 /** The versions that have the flaw, but do not show the chain. */
@@ -27,29 +26,30 @@ const BEFORE_2_8 = /(?:^|v)(?:1|2\.[0-7])\./;
 
 declare const Deno: { readonly version: { readonly deno: string } };
 
-/** Rejects with a `Failure` if Deno has accepted a chain that does not lead to `ca`. Warns of what cannot be verified. */
+export function isBeforeDeno28(): boolean {
+  return BEFORE_2_8.test(Deno.version.deno);
+}
+
+/** Rejects with a `Failure` if Deno has accepted a chain that does not lead to `ca`, or that cannot be verified. */
 export async function checkChain(socket: TLSSocket, options: ConnectionOptions): Promise<void> {
   if (options.rejectUnauthorized === false || !socket.authorized) return;
-  if (options.crl?.length) {
-    warnOnce(
-      "Deno ignores sslcrl and tls: { crl }, so a revoked certificate is accepted. To check the list, use Node.",
-    );
+  if (options.ca && WITHOUT_CHAIN.test(Deno.version.deno)) {
+    const message =
+      "Deno 2.7.13 and 2.7.14 cannot verify a certificate against ca: use Deno 2.8 or later";
+    throw connectFailure("CERT_UNTRUSTED", message);
   }
-  if (options.secureContext || WITHOUT_CHAIN.test(Deno.version.deno)) return warnOfUnverified();
-  if (BEFORE_2_8.test(Deno.version.deno)) return;
+  if (isBeforeDeno28()) return;
   if (options.ca && !await leadsTo(options.ca, socket).catch(() => false)) {
     const message = "The server's certificate has expired, or is not signed by a trusted authority";
     throw connectFailure("CERT_UNTRUSTED", message);
   }
   if (socket.destroyed) throw connectFailure("CONNECTION_CLOSED");
-  // Deno does not verify that the server has the key of such a certificate.
-  if (readCertificate(socket.getPeerCertificate().raw).isVersion1) warnOfUnverified();
-}
-
-function warnOfUnverified(): void {
-  warnOnce(
-    "Deno cannot verify the server's identity. Use an X.509 version 3 certificate, tls: { ca }, and Deno 2.8 or later.",
-  );
+  if (readCertificate(socket.getPeerCertificate().raw).isVersion1) {
+    const message =
+      "Deno cannot verify that the server has the key of its X.509 version 1 certificate. " +
+      "Give the server one of version 3, with a subjectAltName, or use Node or Bun";
+    throw connectFailure("CERT_UNTRUSTED", message);
+  }
 }
 
 async function leadsTo(

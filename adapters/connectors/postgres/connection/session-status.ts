@@ -9,10 +9,7 @@ import type { Connection } from "../../../../src/ports/connector.ts";
 import { TRACKED } from "../../../shared/postgres/admin/local-settings.ts";
 import { SUPAVISOR } from "../../../shared/postgres/connecting/supavisor.ts";
 import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
-import type { OutputSettings } from "../../../shared/postgres/types/date-styles.ts";
-
-/** The usual `TimeZone` names for UTC. */
-const UTC = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/;
+import { type OutputSettings, UTC_ZONE } from "../../../shared/postgres/types/date-styles.ts";
 
 /**
  * PgBouncer does not identify itself, so it is recognised by the order of its ParameterStatus messages: first the
@@ -117,7 +114,7 @@ export class SessionStatus implements OutputSettings {
     if (name === "in_hot_standby") this.reportedRole = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");
-    if (name === "TimeZone") this.isUtc = UTC.test(value);
+    if (name === "TimeZone") this.isUtc = UTC_ZONE.test(value);
     if (TRACKED.test(name)) this.parameters.set(name.toLowerCase(), value);
   }
 }

@@ -17,7 +17,7 @@ import type { Address } from "../../../shared/postgres/config/addresses.ts";
 import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
 import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
 import { isWorkerd } from "./workerd.ts";
-import { warnOnce } from "../../../shared/postgres/protocol/warn-once.ts";
+import { refuseIgnoredOptions } from "./ignored-tls.ts";
 import { checkChain } from "./deno-chain.ts";
 import { SSL_ACCEPTED, SSL_DECLINED } from "../../../shared/postgres/protocol/codes.ts";
 import { CLOSE_TIMEOUT_MS, MIN_FREED_BYTES, READ_BUFFER_BYTES } from "./limits.ts";
@@ -35,6 +35,7 @@ export async function openSocket(
   deadline: ConnectDeadline,
   isRepeated = false,
 ): Promise<Socket> {
+  if (address.tls.on) refuseIgnoredOptions(address.tls.options);
   deadline.onProgress();
   const slot = deadline.takeSlot("socket", `${address.host}:${address.port}`);
   if (slot?.queued) await deadline.race(slot.queued);
@@ -91,7 +92,7 @@ function dialInWorker(address: Address): Socket | undefined {
   return connect && new WorkerSocket(connect, host, port) as unknown as Socket;
 }
 
-/** workerd ignores `ca`, and always verifies the certificate for the host. */
+/** workerd always verifies the certificate for the host. A `ca` that was not refused is empty. */
 function changesNothing([name, value]: [string, unknown], host: string): boolean {
   if (name === "servername") return value === host;
   return name === "ca" || (name === "rejectUnauthorized" && value === true);
@@ -184,11 +185,6 @@ async function handshake(
   deadline: ConnectDeadline,
   protocols?: string[],
 ): Promise<TLSSocket> {
-  if (isWorkerd && tls.options.ca) {
-    warnOnce(
-      "tls: { ca } is ignored. Workers trust public certificate authorities only: for a private authority use Hyperdrive",
-    );
-  }
   const own: unknown = socket;
   let secured = socket as TLSSocket;
   if (own instanceof WorkerSocket) own.startTls();

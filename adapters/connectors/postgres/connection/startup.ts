@@ -17,7 +17,7 @@ import { isRefusal } from "../../../shared/postgres/admin/internal-query.ts";
 import type { Refusals } from "../../../shared/postgres/admin/refusals.ts";
 import type { BackendProcess } from "../../../shared/postgres/admin/server-processes.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
-import { warnOfDroppedSettings } from "../../../shared/postgres/connecting/supavisor.ts";
+import { hasDecidingSetting } from "../../../shared/postgres/connecting/dropped-settings.ts";
 import type { Account } from "../../../shared/postgres/protocol/authentication.ts";
 import { malformed } from "../../../shared/postgres/protocol/backend.ts";
 import {
@@ -82,9 +82,6 @@ export async function startUp(
     ) ??
     [];
   status.isPooled ||= Number(processId) !== status.key?.pid || status.pipelining === "split";
-  if (status.isPooled && status.namesSupavisor) {
-    warnOfDroppedSettings(target.startup, status.parameters);
-  }
   if (!isOpen) {
     if (status.isPooled && target.prepare && !status.isSequential && !target.hyperdrive) {
       pooler.keepsStatements ??= await keepsPreparedStatements(pipeline, parts);
@@ -99,7 +96,8 @@ export async function startUp(
 
 /**
  * Authenticates, and resolves to the row of the identity query. `isOpen` is true if the caller's statements were
- * pipelined with the login. The login then fails unless it passes the pipeline test, on which they have relied.
+ * pipelined with the login. The login then fails unless it passes the pipeline test, on which they have relied, or if a
+ * pooler may have dropped their settings.
  */
 function logIn(
   pipeline: Pipeline,
@@ -128,7 +126,8 @@ function logIn(
         lost,
         (row) => {
           clearTimeout(timer);
-          if (isOpen && status.isSequential) {
+          const isPooled = Number(row?.[0]) !== status.key?.pid;
+          if (isOpen && (status.isSequential || isPooled && hasDecidingSetting(target.startup))) {
             pipeline.end(connectFailure("PROTOCOL"));
             return reject(pipeline.endedBy);
           }

@@ -7,11 +7,11 @@
 
 import type { Failure } from "../../../../src/model/failure.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
-import type { Connection } from "../../../../src/ports/connector.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { evictOldest } from "../../../shared/postgres/protocol/evict-oldest.ts";
+import type { PostgresConnection } from "./postgres-connection.ts";
 import { RecentReport } from "./recent-report.ts";
 
 /** The maximum number of cached servers. The oldest entry is evicted, but existing connectors keep using it. */
@@ -64,7 +64,7 @@ function keyOf({ address: { host, port }, database, user, startup }: Target): st
  */
 export type Open = (
   ahead?: { readonly began: () => void; readonly isDirect: boolean },
-) => Promise<Connection>;
+) => Promise<PostgresConnection>;
 
 /**
  * Decides whether to pipeline a login. PostgreSQL accepts queries that are sent before the login completes, but a
@@ -85,7 +85,7 @@ class LoginHistory {
   #state: "untried" | "unknown" | "direct" | "works" | "fails" = "untried";
 
   /** Logs in, pipelined if that is expected to work. `hasTime`: whether the deadline allows a second attempt. */
-  async connect(open: Open, hasTime: () => boolean): Promise<Connection> {
+  async connect(open: Open, hasTime: () => boolean): Promise<PostgresConnection> {
     const before = this.#state;
     let hasFailed = false;
     if (before !== "unknown" && before !== "fails") {

@@ -13,7 +13,7 @@ import { accountOf } from "../../../shared/postgres/config/environment.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
 import { Canceller } from "../connection/cancel.ts";
 import { openSocket } from "../connection/socket.ts";
-import { socketFailure } from "../../../shared/postgres/protocol/failure.ts";
+import { alreadyEndedFailure, socketFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { UserDefinedTypes } from "../../../shared/postgres/types/user-defined-types.ts";
 import { knownServer, type Open } from "./known-servers.ts";
 import type { Logins } from "./logins.ts";
@@ -77,7 +77,14 @@ export function opener(
         }
       };
       const logIn = () => known.logins.connect(open, () => hasTime);
-      return await logins.attempt(account, logIn);
+      const connection = await logins.attempt(account, logIn);
+      if (!connection.isPooled) return connection;
+      // These include a setting that PgBouncer has refused, and that the login has then left out.
+      await connection.confirmSettings(target.startup).catch((error: unknown) => {
+        connection.destroy();
+        throw alreadyEndedFailure(socketFailure(error));
+      });
+      return connection;
     } catch (error) {
       throw socketFailure(error);
     } finally {

@@ -19,6 +19,7 @@ import { PgBackend } from "../../../shared/postgres/admin/server-processes.ts";
 import { uncacheable } from "../../../shared/postgres/config/hyperdrive.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
 import type { AbandonedStatement } from "../connection/cancel.ts";
+import { confirmSettings } from "../../../shared/postgres/connecting/dropped-settings.ts";
 import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
@@ -221,6 +222,15 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const facts = { server: process?.server, isWritablePrimary };
     if (recent) this.loginReport = recentReport.confirm(recent, facts, performance.now());
     else recentReport.note(this.loginReport, facts, performance.now());
+  }
+
+  /** Rejects with a `Failure` if a pooler has dropped one of `startup` that decides rights or values. */
+  async confirmSettings(startup: Target["startup"]): Promise<void> {
+    await confirmSettings(startup, {
+      isSupavisor: this.#pipeline.status.namesSupavisor,
+      runQuery: this.runQuery,
+      reported: (name) => this.reported(name),
+    });
   }
 
   run<R = Row>(

@@ -19,7 +19,12 @@ export function atBinding<T extends { hyperdrive: HyperdriveTarget | undefined }
   const { tls = "disable", dbname: database, user, password } = parts;
   return {
     ...target,
-    address: { host, port: Number(port), keepAliveMs: 0, tls: planTls(tls, host, false) },
+    address: {
+      host,
+      port: Number(port),
+      keepAliveMs: 0,
+      tls: planTls(tls, host, false, parts.credentials),
+    },
     database,
     user,
     password,

@@ -8,6 +8,7 @@
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { type Conninfo, readConninfo, readUri, splitUri } from "./conninfo.ts";
 import { MAX_LENGTH, MAX_TYPOS } from "./limits.ts";
+import { withLibpqNames } from "./other-drivers.ts";
 
 /** PostgreSQL's URL schemes, including the forms of JDBC, SQLAlchemy (`postgresql+asyncpg`) and Django (`postgis`). */
 const SCHEME = /^(?:jdbc:)?(?:postgres(?:ql)?|pg|postgis)(?:\+\w+)?:\/\//i;
@@ -108,24 +109,6 @@ function readUrl(whole: string, refuse: Refuse): Conninfo | undefined {
 }
 
 /**
- * libpq's names for pgjdbc's parameters (`PGProperty.java`). `targetServerType` and `gssEncMode` are left out, and so
- * ignored: under libpq's names they would refuse URLs and servers that work without them.
- */
-const LIBPQ_NAMES: ReadonlyMap<string, string> = new Map([
-  ["ApplicationName", "application_name"],
-  ["channelBinding", "channel_binding"],
-  ["sslNegotiation", "sslnegotiation"],
-]);
-
-/** A parameter that is given in both spellings is not renamed, so that neither value replaces the other. */
-function withLibpqNames(parameters: URLSearchParams): (readonly [string, string])[] {
-  return Array.from(parameters, ([name, value]) => {
-    const ofLibpq = LIBPQ_NAMES.get(name);
-    return [ofLibpq === undefined || parameters.has(ofLibpq) ? name : ofLibpq, value];
-  });
-}
-
-/**
  * Finds an unescaped character in the password that ended the authority early. The text before that character would
  * otherwise be used as the host, which leaks part of the password.
  */
@@ -158,7 +141,7 @@ const SETTING_PREFIX = new RegExp(
 
 /** Settings matched by full name, because other libraries' parameters share their prefix. */
 const SETTING_NAME =
-  /^(?:(?:statement|lock|idle(?:_in_transaction)?_session)_timeout|search_path|role|datestyle|intervalstyle|client_(?:min_messages|connection_check_interval)|exit_on_error)$/i;
+  /^(?:(?:statement|lock|idle(?:_in_transaction)?_session)_timeout|search_path|role|datestyle|intervalstyle|client_(?:min_messages|connection_check_interval)|exit_on_error|event_triggers|lo_compat_privileges)$/i;
 
 /** Parameters whose misspelling would weaken TLS, drop a timeout, or select other tables. */
 const CRITICAL_PARAMETERS = [

@@ -12,7 +12,7 @@ import type { Account } from "../protocol/authentication.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import type { Conninfo } from "./conninfo.ts";
-import { FILES, isLoopback, modeOf, readFile } from "./tls.ts";
+import { FILES, isLoopback, modeOf, readFile, VERSIONS } from "./tls.ts";
 
 /**
  * Not imported, which on Node opens stdin, stdout and stderr (15 ms). Read here, so that workerd creates it (6 ms) at
@@ -35,13 +35,9 @@ const ADDRESS_PARAMETERS = [
   "target_session_attrs",
   "sslnegotiation",
 ];
-const LOGIN_PARAMETERS = [
-  "application_name",
-  "timezone",
-  "datestyle",
-  "require_auth",
-  "requirepeer",
-];
+const LOGIN_PARAMETERS = ["application_name", "timezone", "datestyle"];
+/** These can only make a connection with TLS stricter. */
+const TLS_DEFAULTS = ["channel_binding", "gssencmode", "sslcertmode", "sslcrldir"];
 const SHORTER: Record<string, string> = { application_name: "PGAPPNAME", timezone: "PGTZ" };
 
 /** The parameters that the environment adds to a connection string and its options. */
@@ -55,17 +51,31 @@ export function defaultsFor(
   const takesMode = mode === undefined && (!hosts || hosts.split(",").every(isLoopback));
   const names = [
     "options",
+    "require_auth",
     ...(hosts ? [] : [...ADDRESS_PARAMETERS, ...LOGIN_PARAMETERS]),
+    // libpq applies it to Unix sockets only.
+    ...(!hosts || hosts.includes("/") ? ["requirepeer"] : []),
     ...(takesMode ? ["sslmode"] : []),
-    ...(mode === "disable" ? [] : ["channel_binding", "gssencmode", ...Object.keys(FILES)]),
+    ...(mode === "disable" ? [] : [...TLS_DEFAULTS, ...Object.keys({ ...FILES, ...VERSIONS })]),
   ];
+  const needsAuthority = verifiesWithoutCa(
+    takesMode ? readVariable("PGSSLMODE") : mode ?? "verify-full",
+  );
   return names.filter((name) => !conninfo.has(name)).flatMap((name) => {
     const variable = SHORTER[name] ?? `PG${name.replaceAll("_", "").toUpperCase()}`;
     const value = readVariable(variable);
-    // libpq ignores a missing file.
-    const isMissing = !value || (name in FILES && value !== "system" && !readFile(value));
+    // libpq ignores a missing file, except that of the authority which it needs.
+    const isOptional = name in FILES && !(name === "sslrootcert" && needsAuthority);
+    const isMissing = !value || (isOptional && value !== "system" && !readFile(value));
     return isMissing ? [] : [{ name, value, variable }];
   });
+}
+
+/** Whether a TLS mode or object would trust the public authorities, if `PGSSLROOTCERT` were skipped. */
+function verifiesWithoutCa(tls: unknown): boolean {
+  if (typeof tls !== "object") return String(tls).startsWith("verify-");
+  const { ca, rejectUnauthorized } = { ...tls } as { ca?: unknown; rejectUnauthorized?: boolean };
+  return !ca && rejectUnauthorized !== false;
 }
 
 /** The user and password from the options, for one login. */

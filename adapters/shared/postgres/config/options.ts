@@ -68,8 +68,8 @@ export type PostgresNotice = ServerFields;
 export interface PostgresOptions {
   /**
    * `postgres://user:password@host:port/database`, or `host=… dbname=…`, with libpq's parameters (docs/connectors.md
-   * lists them) and server settings such as `search_path`. Parameters of other libraries are ignored, and so are
-   * connect timeouts, because holdfast's own apply. `channel_binding=require` raises TLS to `verify-full`, binds SCRAM
+   * lists them) and server settings such as `search_path`. Parameters of other libraries that decide nothing are
+   * ignored, and so are connect timeouts, because holdfast's own apply. `channel_binding=require` raises TLS to `verify-full`, binds SCRAM
    * to the certificate if the server and the runtime support that, and refuses other password methods.
    */
   readonly url?: string | undefined;
@@ -257,7 +257,9 @@ export function readOptions(
   const url = readUrl(
     text && withEscapedPassword(text),
     problems,
-    (conninfo) => isBound ? [] : defaultsFor(conninfo, options),
+    // A binding provides the address and TLS.
+    (conninfo) =>
+      defaultsFor(conninfo, options).filter(({ name }) => !isBound || name === "options"),
   );
   const target = targetOf(options, url, problems);
   // A URL alone has been checked by now.

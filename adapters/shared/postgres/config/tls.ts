@@ -60,7 +60,7 @@ export function isTlsMode(value: unknown): value is TlsMode {
 
 /**
  * Resolves a TLS mode or `tls.connect` options. The default is `verify-full`, or no TLS on loopback. `credentials` (the
- * certificates and key that the connection string names) are ignored if `requested` is an options object.
+ * files and TLS versions that the connection string names) supply what an options object leaves out.
  */
 export function planTls(
   requested: TlsMode | ConnectionOptions | undefined,
@@ -76,7 +76,9 @@ export function planTls(
   const isIp = host.includes(":") || IPV4.test(host);
   const identity: ConnectionOptions = isIp ? { host } : { host, servername: host };
   if (typeof wanted === "object") {
-    return { on: true, orClear: false, direct, options: { ...identity, ...wanted }, own: wanted };
+    const lacking = Object.entries(credentials).filter(([name]) => !Reflect.get(wanted, name));
+    const own = { ...wanted, ...Object.fromEntries(lacking) };
+    return { on: true, orClear: false, direct, options: { ...identity, ...own }, own };
   }
   const orClear = wanted === "prefer" && isLoopback(host);
   const options = { ...identity, rejectUnauthorized: wanted.startsWith("verify-"), ...credentials };
@@ -87,7 +89,7 @@ export function planTls(
 /** The TLS settings of a connection string. */
 export interface TlsParts {
   tls?: TlsMode;
-  /** The contents of the certificate and key files that the connection string names. */
+  /** The contents of the certificate and key files that the connection string names, and its TLS versions. */
   credentials?: ConnectionOptions;
   tlsNegotiation?: "postgres" | "direct";
   bindsChannel?: boolean;
@@ -109,18 +111,28 @@ const SYNONYMS: Readonly<Record<string, TlsMode>> = {
 /** Parameters that name a file, each with the `tls.connect` option for the file's content. */
 export const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key", sslcrl: "crl" } as const;
 
+/** Parameters that name a TLS version, each with its `tls.connect` option. */
+export const VERSIONS = {
+  ssl_min_protocol_version: "minVersion",
+  ssl_max_protocol_version: "maxVersion",
+} as const;
+
+const TLS_VERSIONS = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"] as const;
+
 /** All TLS parameters. Those on the last line are accepted and ignored, and Node's defaults apply. */
 export const TLS_PARAMETERS: ReadonlySet<string> = new Set([
   ...Object.keys(FILES),
-  ..."sslmode ssl sslaccept sslnegotiation channel_binding gssencmode sslpassword".split(" "),
-  ..."sslsni sslcompression sslcertmode uselibpqcompat".split(" "),
+  ...Object.keys(VERSIONS),
+  ..."sslmode ssl sslaccept sslnegotiation channel_binding gssencmode sslpassword sslcertmode"
+    .split(" "),
+  ..."sslsni sslcompression uselibpqcompat".split(" "),
 ]);
 
 /** Reads all TLS parameters together, so that their order cannot weaken the result. */
 export function readTls(conninfo: Conninfo, refuse: Refuse): TlsParts {
   const parts: TlsParts = {};
-  const credentials = readFiles(conninfo, refuse);
-  if (credentials !== undefined) parts.credentials = credentials;
+  const credentials = { ...readFiles(conninfo, refuse), ...readVersions(conninfo, refuse) };
+  if (Object.keys(credentials).length > 0) parts.credentials = credentials;
   const mode = modeOf(conninfo, refuse);
   if (mode !== undefined) parts.tls = mode;
   const negotiation = conninfo.get("sslnegotiation");
@@ -140,7 +152,7 @@ export function readTls(conninfo: Conninfo, refuse: Refuse): TlsParts {
   // Both settings demand a verified server identity.
   if (binding === "require" || conninfo.get("sslrootcert") === "system") parts.tls = "verify-full";
   // As in libpq, naming a root certificate turns verification on.
-  else if (credentials?.ca !== undefined && (mode === "require" || mode === "prefer")) {
+  else if (credentials.ca !== undefined && (mode === "require" || mode === "prefer")) {
     parts.tls = "verify-ca";
   }
   return parts;
@@ -153,18 +165,36 @@ export function modeOf(conninfo: Conninfo, refuse: Refuse): TlsMode | undefined 
   if (value === undefined) {
     return conninfo.get("sslaccept") === "accept_invalid_certs" ? "require" : undefined;
   }
-  if (value === "require" && conninfo.get("sslaccept") === "strict") return "verify-full";
+  const isStrict = conninfo.get("sslaccept") === "strict";
+  if (isStrict && (value === "require" || value === "prefer")) return "verify-full";
   if (isTlsMode(value)) return value;
   const mode = Object.hasOwn(SYNONYMS, value) ? SYNONYMS[value] : undefined;
   if (mode === undefined) refuse(name, "an unknown value", `one of ${TLS_MODES.join(", ")}`);
   return mode;
 }
 
-function readFiles(conninfo: Conninfo, refuse: Refuse): ConnectionOptions | undefined {
+function readVersions(conninfo: Conninfo, refuse: Refuse): ConnectionOptions {
   const options: ConnectionOptions = {};
+  for (const [name, option] of Object.entries(VERSIONS)) {
+    const value = conninfo.get(name)?.toLowerCase();
+    const version = TLS_VERSIONS.find((one) => one.toLowerCase() === value);
+    if (version !== undefined) options[option] = version;
+    else if (value !== undefined) refuse(name, "an unknown value", "TLSv1.2 or TLSv1.3");
+  }
+  return options;
+}
+
+function readFiles(conninfo: Conninfo, refuse: Refuse): ConnectionOptions {
+  const options: ConnectionOptions = {};
+  const certificateMode = conninfo.get("sslcertmode") ?? "allow";
+  // Node does not tell whether the server has asked for the client's certificate.
+  if (certificateMode !== "allow" && certificateMode !== "disable") {
+    refuse("sslcertmode", "an unsupported value", "allow or disable");
+  }
   for (const [name, option] of Object.entries(FILES)) {
     const path = conninfo.get(name);
     if (path === undefined || (name === "sslrootcert" && path === "system")) continue;
+    if (certificateMode === "disable" && (option === "cert" || option === "key")) continue;
     const content = readFile(path);
     const allowed = `a readable file. Pass its content as tls: { ${option} }`;
     if (content === undefined) refuse(name, "a file that cannot be read here", allowed);
@@ -172,7 +202,7 @@ function readFiles(conninfo: Conninfo, refuse: Refuse): ConnectionOptions | unde
   }
   const passphrase = conninfo.get("sslpassword");
   if (passphrase !== undefined) options.passphrase = passphrase;
-  return Object.keys(options).length === 0 ? undefined : options;
+  return options;
 }
 
 /** Returns `undefined` if the file is missing or unreadable. */

@@ -8,8 +8,8 @@ import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import { describeMisspelt, meaningOf, readConnectionString } from "./connection-string.ts";
 import type { Conninfo } from "./conninfo.ts";
 import type { EnvironmentDefault } from "./environment.ts";
+import { impliedSetting, remedyFor } from "./other-drivers.ts";
 import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
-import { quoteName } from "../../../../src/model/values/spelling.ts";
 
 const SESSION_TYPES = [
   "any",
@@ -72,6 +72,8 @@ function readParameter(
   refuse: Refuse,
   text?: string,
 ): void {
+  const implied = impliedSetting(name, value);
+  if (implied !== undefined) return set(parts, ...implied);
   switch (name) {
     case "application_name":
       parts.applicationName = value;
@@ -94,13 +96,9 @@ function readParameter(
     case "prepared_statements":
       if (value === String(name === "pgbouncer")) parts.prepare = false;
       return;
-    // Prisma's parameter. Its default, `public`, is already on the server's default search path.
+    // Their default, `public`, implies no setting.
     case "schema":
-      if (value !== "public") set(parts, "search_path", quoteName(value));
-      return;
-    // JDBC's parameter: comma-separated schemas, as in `search_path`.
     case "currentSchema":
-      if (value !== "public") set(parts, "search_path", value);
       return;
     // Ignored: the driver always uses UTF-8.
     case "client_encoding":
@@ -119,6 +117,8 @@ function readParameter(
   }
   const meaning = meaningOf(name);
   if (meaning === "setting") set(parts, name, value);
+  const remedy = meaning === "foreign" ? remedyFor(name, value) : undefined;
+  if (remedy !== undefined) refuse(name, "a parameter that holdfast cannot apply", remedy);
   if (meaning === "misspelt") {
     refuse("…", describeMisspelt(name, text), "a libpq parameter or a server setting");
   }

@@ -140,8 +140,7 @@ export function forwardedLoginFailure(fields: ServerFields): Failure | undefined
 /** Appends a remedy to PgBouncer's terse error messages. */
 function explained(message: string): string {
   if (/^unsupported startup parameter(?: in options)?: \w/.test(message)) {
-    return `${message}. Set it for the role (alter role … set), or name it in PgBouncer's ignore_startup_parameters, ` +
-      "where it has no effect";
+    return `${message}. Set it for the role (alter role … set), and leave it out here`;
   }
   if (message.startsWith("transaction blocks not allowed in statement pooling mode")) {
     return `${message}: PgBouncer's pool_mode = transaction allows them`;

@@ -107,3 +107,6 @@ function ambiguous(what: string): Error {
       "Use ISO: alter role … set datestyle = 'ISO'",
   );
 }
+
+/** The usual `TimeZone` names for UTC. */
+export const UTC_ZONE: RegExp = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/i;

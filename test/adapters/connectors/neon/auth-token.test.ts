@@ -1,7 +1,6 @@
 /** Each call is sent with the credentials of its own caller. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Readable } from "node:stream";
 import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -125,38 +124,18 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
     expect(await asEach(() => db.query(READ, [], { hedge: { afterMs: 5 } }))).toMatchObject(OWN);
   });
 
-  test("with a fixed token, only what needs a session uses the password", async () => {
+  test("a fixed token is sent with every call, although there is a password", async () => {
     await using db = open({}, { authToken: "ann" });
-    const [byToken, byPassword] = [{ rows: [{ who: "ann" }] }, { rows: [{ who: "WHO" }] }];
-    const inSession: (() => Promise<unknown>)[] = [
-      () => db.transaction((tx) => tx.query(READ)),
-      () => db.transaction((tx) => tx.query(`select 1; ${READ}`)),
-      () => db.query(`${READ}; commit; ${READ}`),
-      async () => ({ rows: await Readable.from(db.stream(READ)).toArray() }),
-      () =>
-        db.reserve(async (connection) => {
-          await connection.query("set a.b = 'WHO'");
-          return await connection.query("select current_setting($1) as who", ["a.b"]);
-        }),
-      async () => {
-        const heard: string[] = [];
-        await using _ = await db.listen("notes", (who) => void heard.push(who));
-        await db.transaction((tx) => tx.query("notify notes, 'WHO'"));
-        await expect.poll(() => heard, { timeout: 30_000 }).toHaveLength(1);
-        return { rows: [{ who: heard[0] }] };
-      },
-    ];
-    // The second time, the test for a pooler opens no session.
-    for (const call of [...inSession, ...inSession]) {
-      expect(await call()).toMatchObject(byPassword);
-      for (const text of [READ, `select 1; ${READ}`, "call echo('WHO')"]) {
-        expect(await db.execute(text)).toMatchObject(byToken);
-      }
+    const byToken = { rows: [{ who: "ann" }] };
+    for (const text of [READ, `select 1; ${READ}`, "call echo('WHO')"]) {
+      expect(await db.execute(text)).toMatchObject(byToken);
     }
+    expect(double.sockets).toBe(0);
   });
 
   test.each<[string, Partial<NeonOptions>]>([
     ["a token for each caller", { authToken: () => "ann" }],
+    ["a fixed token and a password", { authToken: "ann" }],
     ["an empty password", { authToken: "ann", password: "" }],
   ])("with %s, what needs a session is refused", async (_, options) => {
     await using db = open({}, options);
@@ -164,6 +143,10 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
     await expect(db.transaction((tx) => tx.query(READ))).rejects.toMatchObject(refused);
     await expect(db.query(`${READ}; commit; ${READ}`)).rejects.toMatchObject(refused);
     await expect(db.reserve()).rejects.toMatchObject({ code: "USAGE" });
+    await expect(db.listen("notes", () => {})).rejects.toMatchObject({ code: "USAGE" });
+    const pool = new Pool(db);
+    await expect(pool.query(`select 1; ${READ}`)).rejects.toMatchObject({ code: "USAGE" });
+    await pool.end();
     expect(() => db.stream(READ)).toThrow(
       expect.objectContaining({
         code: "USAGE",

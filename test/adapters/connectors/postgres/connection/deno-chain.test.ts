@@ -40,8 +40,7 @@ test.skipIf(missing)(`on Deno, only a valid chain is accepted ${missing ?? ""}`,
     ["a leaf as issuer", "refused", root, issue({ by: client }), client],
     ["expired", "refused", root, issue({ by: root, flags: "-days -1" })],
     ["wrong name", "refused", root, issue({ by: root, name: "elsewhere" })],
-    ["version 1", isVersion1 ? "warned" : "accepted", root, old],
-    ["version 1 again", "accepted", root, old],
+    ["version 1", isVersion1 ? "refused" : "accepted", root, old],
   ];
   const urls = await Promise.all(cases.map(async ([name, , ca, ...chain]) => {
     const identity = { key: chain[0].key, cert: chain.map(({ cert }) => cert).join("") };
@@ -59,7 +58,7 @@ test.skipIf(missing)(`on Deno, only a valid chain is accepted ${missing ?? ""}`,
 test.skipIf(missing).each([
   ["node", "refused", []],
   ["bun", "refused", []],
-  ["deno", "warned", ["run", "-A"]],
+  ["deno", "ERR_OPTION_NOT_IMPLEMENTED", ["run", "-A"]],
 ])("a revoked certificate on %s: %s", async (runtime, revoked, flags) => {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-revoked-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -70,10 +69,13 @@ test.skipIf(missing).each([
     tlsServer("S", { cancels: [], secured: [] }, { key: leaf.key, cert: leaf.cert }),
   );
   const url = `${gate.url}?host=localhost&sslmode=verify-full&sslrootcert=${root.path}.crt`;
-  const urls = [["withoutList", url], ["revoked", `${url}&sslcrl=${revoke(leaf, root)}`]];
+  const urls = [["withoutList", url], ["revoked", `${url}&sslcrl=${revoke(leaf, root)}`], [
+    "modern",
+    `${url}&ssl_min_protocol_version=TLSv1.3`,
+  ]];
   const child = fileURLToPath(new URL("deno-chain-child.ts", import.meta.url));
   const { stdout } = await run(runtime, [...flags, child, JSON.stringify(urls)]);
-  expect(JSON.parse(stdout)).toEqual({ withoutList: "accepted", revoked });
+  expect(JSON.parse(stdout)).toEqual({ withoutList: "accepted", modern: "accepted", revoked });
 });
 
 test("a certificate's canonical form has no longer length and no trailing bytes", () => {

@@ -1,10 +1,24 @@
-/** The warning for a login's settings behind a proxy that drops them, as Supavisor does, in front of a real server. */
+/** A login's settings behind poolers that drop them: a stand-in for Supavisor, and PgBouncer. */
 
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect as connectTo, createServer, type Server } from "node:net";
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import {
+  afterAll,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from "vitest";
 import { connect, type PostgresOptions } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
+import { startPooler, whyNoPooler } from "../../../../support/cluster/pooler.ts";
+import { connect as connectToNeon } from "../../../../../adapters/connectors/neon/mod.ts";
+import postgres from "../../../../../adapters/integrations/compat/postgres/mod.ts";
+import { Pool } from "../../../../../adapters/integrations/pg/mod.ts";
+import { startDouble } from "../../neon/double.ts";
 import { VERSIONS } from "../../postgres-js/versions.ts";
 
 const BACKEND_KEY_DATA = 75;
@@ -48,6 +62,8 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
     warn.mockImplementation(() => {});
     cluster = await startCluster({ replicas: 0 });
     await cluster.primary.query("alter role all set timezone = 'UTC'");
+    await cluster.primary.query(`alter role all set app.region = 'eu';
+      alter role all set row_security = off; alter role all set intervalstyle = iso_8601`);
     const address = new URL(cluster.primary.url());
     proxy = supavisorFor(address);
     await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
@@ -80,6 +96,10 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
     "?options=-c search_path=app --jit=true",
     "?options=reference=project",
     "?timezone=utc",
+    "?timezone=Etc/UTC&datestyle=ISO",
+    "?app.region=eu&row_security=false&options=-c IntervalStyle=ISO_8601",
+    "?options=-c app.region=us&app.region=eu",
+    "?default_transaction_read_only=off&role=none",
   ])("Supavisor gets none for what it keeps, or the server has anyway: %j", async (query) => {
     expect(await warningsOf({ url: url + query })).toEqual([]);
   });
@@ -93,17 +113,90 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
   test("the warning names every dropped setting, and no value", async () => {
     const [text] = await warningsOf({
       url: `${url}?lock_timeout=2s&options=-c work_mem=8MB --search_path=app -cjit=off`,
-      connection: { "app.key": "hunter2", TimeZone: "Asia/Tokyo" },
+      connection: { log_statement: "hunter2" },
     });
-    expect(text).toContain(": work_mem, jit, lock_timeout, app.key, timezone. ");
+    expect(text).toContain(": work_mem, jit, lock_timeout, log_statement. ");
     expect(text).not.toContain("hunter2");
   });
 
-  test.each(VERSIONS)("postgres.js $version warns too", async ({ version, postgresJs }) => {
-    const name = `app.v${version}`;
-    const connection = { [name]: "1" };
-    await using db = connect(postgresJs(`${url}?supa=base-pooler.x`, { connection }));
-    await db.query("select 1");
-    expect(warn.mock.calls).toEqual([[expect.stringContaining(`: ${name}. `)]]);
+  const refusalOf = (names: string) => ({
+    code: "UNAVAILABLE",
+    kind: "misconfigured",
+    networkCode: "SETTING_DROPPED",
+    executed: "no",
+    message: expect.stringMatching(`login: ${names}\\. .*alter role`) as string,
   });
+
+  test.each([
+    ["default_transaction_read_only=on", "default_transaction_read_only"],
+    ["readOnly=true", "default_transaction_read_only"],
+    ["role=nobody", "role"],
+    ["options=-c role=pg_monitor -c app.tenant=hunter2&lock_timeout=1s", "role, app.tenant"],
+    ["app.region=EU&timezone=Asia/Tokyo", "app.region, timezone"],
+    ["row_security=on&synchronous_commit=hunter2", "row_security, synchronous_commit"],
+  ])("%s refuses the login, also where calls wait for an outage", async (query, names) => {
+    await using db = connect(`${url}?${query}`, { buffer: {} });
+    for (
+      const call of [
+        () => db.execute("select 1"),
+        () => db.transaction((tx) => tx.query("select 1")),
+      ]
+    ) {
+      const error: unknown = await call().catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject(refusalOf(names));
+      expect(String(error)).not.toContain("hunter2");
+    }
+  });
+
+  test("the role that has logged in is accepted", async () => {
+    expect(await warningsOf({ url: `${url}?role=${new URL(url).username}` })).toEqual([]);
+  });
+
+  test("holdfast/pg and the drop-in for postgres.js refuse too", async () => {
+    const pool = new Pool({ connectionString: url, options: "-c app.tenant=1" });
+    await expect(pool.query("select 1")).rejects.toThrow("login: app.tenant.");
+    await pool.end();
+    const sql = postgres(url, { connection: { default_transaction_read_only: true } });
+    await expect(sql`select 1`).rejects.toThrow("login: default_transaction_read_only.");
+    await sql.end();
+  });
+
+  test.each(VERSIONS)("postgres.js $version refuses the same", async ({ postgresJs }) => {
+    const open = (connection: Record<string, string>) =>
+      connect(postgresJs(`${url}?supa=base-pooler.x`, { connection }));
+    await using dropped = open({ "app.tenant": "1" });
+    await expect(dropped.query("select 1")).rejects.toMatchObject(refusalOf("app.tenant"));
+    await using same = open({ "app.region": "eu", row_security: "0" });
+    await same.query("select 1");
+  });
+
+  test.skipIf(whyNoPooler())(
+    "PgBouncer may ignore only what decides nothing, or is in effect",
+    async () => {
+      const settings = { ignore_startup_parameters: "options, search_path, statement_timeout" };
+      await using pooler = await startPooler(cluster, { mode: "transaction", settings });
+      const run = async (options: PostgresOptions): Promise<unknown> => {
+        await using db = connect({ url: pooler.url(), ...options });
+        return await db.query("select 1");
+      };
+      await run({ statementTimeoutMs: 1_000, connection: { search_path: "public" } });
+      await run({ connection: { search_path: '"$user",PUBLIC', timezone: "Asia/Tokyo" } });
+      await run({ connection: { default_transaction_read_only: false } });
+      for (const connection of [{ search_path: "app, public" }, { "app.tenant": 0 }]) {
+        await expect(run({ connection })).rejects.toMatchObject(
+          refusalOf(Object.keys(connection).join()),
+        );
+      }
+      const double = await startDouble(pooler.port);
+      onTestFinished(() => double.close());
+      const transact = async (setting: string): Promise<unknown> => {
+        const address = new URL(double.options().url);
+        address.searchParams.set("options", `-c ${setting}`);
+        await using db = connectToNeon({ ...double.options(), url: address.href });
+        return await db.transaction((tx) => tx.query("select 1"));
+      };
+      await transact("row_security=false");
+      await expect(transact("app.tenant=1")).rejects.toMatchObject(refusalOf("app.tenant"));
+    },
+  );
 });

@@ -77,7 +77,10 @@ describe("readOptions()", () => {
     ["sslNegotiation=direct", "sslnegotiation=direct"],
     ["ApplicationName=shop", "application_name=shop"],
     ["application_name=shop&ApplicationName=other", "application_name=shop"],
-    ["targetServerType=secondary&gssEncMode=require&tcpKeepAlive=false", ""],
+    ["targetServerType=secondary", "target_session_attrs=standby"],
+    ["targetServerType=primary", "target_session_attrs=primary"],
+    ["readOnly=true", "default_transaction_read_only=true"],
+    ["targetServerType=any&gssEncMode=allow&readOnly=false&tcpKeepAlive=false", ""],
   ])("readOptions() reads pgjdbc's %s as %j", (ofJdbc, ofLibpq) => {
     const read = (query: string) =>
       readOptions(`jdbc:postgresql://db.example/shop?user=ann&password=a&sslmode=require&${query}`);
