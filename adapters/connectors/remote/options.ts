@@ -84,7 +84,7 @@ export function readOptions(
   }
   problems.push(...timestampProblems(timestamp));
   if (dialect === "mysql" && timestamp !== undefined) {
-    add("timestamp", "one", "no value with the dialect mysql, whose times are read as text");
+    add("timestamp", "one", "no value with the dialect mysql");
   }
   const base = (url ?? "").replace(/\/+$/, "");
   return { target: { base, token, dialect, timestamp, fetch: options.fetch }, problems };

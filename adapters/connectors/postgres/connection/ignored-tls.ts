@@ -40,7 +40,7 @@ export function refuseIgnoredOptions(options: ConnectionOptions): void {
     "ERR_OPTION_NOT_IMPLEMENTED",
     `This runtime cannot apply tls: { ${
       ignored.join(", ")
-    } }, also if a URL or a variable gives it. ` +
+    } }. The same holds for the ssl… parameters and PGSSL… variables. ` +
       (isWorkerd ? FOR_WORKERS : FOR_DENO),
   );
 }

@@ -136,7 +136,7 @@ async function spelledByServer(setting: Setting, runQuery: RunQuery): Promise<un
 function droppedFailure(dropped: readonly Setting[]): Failure {
   return connectFailure(
     "SETTING_DROPPED",
-    `The pooler at this address drops these settings of the login: ${namesOf(dropped)}. ` +
+    `The pooler drops settings of the login (${namesOf(dropped)}). ` +
       "Give the role the same values (alter role … set …), or use the database's direct address",
   );
 }

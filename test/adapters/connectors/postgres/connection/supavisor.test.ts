@@ -124,7 +124,7 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
     kind: "misconfigured",
     networkCode: "SETTING_DROPPED",
     executed: "no",
-    message: expect.stringMatching(`login: ${names}\\. .*alter role`) as string,
+    message: expect.stringMatching(`login \\(${names}\\).*alter role`) as string,
   });
 
   test.each([
@@ -154,10 +154,10 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
 
   test("holdfast/pg and the drop-in for postgres.js refuse too", async () => {
     const pool = new Pool({ connectionString: url, options: "-c app.tenant=1" });
-    await expect(pool.query("select 1")).rejects.toThrow("login: app.tenant.");
+    await expect(pool.query("select 1")).rejects.toThrow("login (app.tenant)");
     await pool.end();
     const sql = postgres(url, { connection: { default_transaction_read_only: true } });
-    await expect(sql`select 1`).rejects.toThrow("login: default_transaction_read_only.");
+    await expect(sql`select 1`).rejects.toThrow("login (default_transaction_read_only)");
     await sql.end();
   });
 
