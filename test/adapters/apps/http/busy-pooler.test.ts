@@ -160,7 +160,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind PgBouncer"
     });
   });
 
-  test.each([{}, { search_path: "ignored" }])(
+  test.each([{}, { search_path: "public" }])(
     "does not repeat another client's SET, with the login %j",
     async (connection) => {
       await using api = await apiOn(postgres({ url: pooler.url(), connection }));
