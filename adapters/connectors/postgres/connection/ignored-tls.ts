@@ -55,18 +55,12 @@ function restricts(name: Name, options: ConnectionOptions): boolean {
   // workerd's `tls.rootCertificates` is an empty list.
   if (![options[name]].flat().some(Boolean)) return false;
   const verifies = options.rejectUnauthorized !== false;
-  switch (name) {
-    case "ca":
-    case "crl":
-      return verifies;
-    case "checkServerIdentity":
-      return verifies && !acceptsAnyName(options.checkServerIdentity as () => unknown);
-    case "minVersion":
-      // Neither runtime has a version before 1.2.
-      return options.minVersion === "TLSv1.3";
-    default:
-      return true;
+  if (name === "ca" || name === "crl") return verifies;
+  if (name === "checkServerIdentity") {
+    return verifies && !acceptsAnyName(options.checkServerIdentity as () => unknown);
   }
+  // Neither runtime has a version before 1.2.
+  return name !== "minVersion" || options.minVersion === "TLSv1.3";
 }
 
 /** Recognises `() => undefined`, which only turns a check off. */

@@ -73,7 +73,7 @@ export function defaultsFor(
 
 /** Whether a TLS mode or object would trust the public authorities, if `PGSSLROOTCERT` were skipped. */
 function verifiesWithoutCa(tls: unknown): boolean {
-  if (typeof tls !== "object") return String(tls).startsWith("verify-");
+  if (typeof tls !== "object") return typeof tls === "string" && tls.startsWith("verify-");
   const { ca, rejectUnauthorized } = { ...tls } as { ca?: unknown; rejectUnauthorized?: boolean };
   return !ca && rejectUnauthorized !== false;
 }

@@ -86,9 +86,10 @@ async function notInEffect(
   const [user, schemas, ...values] = row;
   const dropped: Setting[] = [];
   for (const [at, setting] of settings.entries()) {
-    const inEffect = String(values[at] ?? "");
+    const value = values[at];
+    const inEffect = typeof value === "string" ? value : "";
     const isSame = isSameValue(setting, inEffect, { user, schemas }) ||
-      values[at] !== null && await spelledByServer(setting, runQuery) === inEffect;
+      value !== null && await spelledByServer(setting, runQuery) === inEffect;
     if (!isSame) dropped.push(setting);
   }
   return dropped;
