@@ -8,12 +8,12 @@
  */
 
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
-import { readCommandLine } from "../../shared/postgres/config/command-line.ts";
+import { readCommandLine, type Setting } from "../../shared/postgres/config/command-line.ts";
 
 /** The settings that each HTTP request has to apply. */
 export interface StartupOptions {
   /** Names and values, for `set_config`. */
-  readonly settings: readonly (readonly [name: string, value: string])[];
+  readonly settings: readonly Setting[];
   /** The `default_transaction_*` settings, which must be known before the transaction begins. */
   readonly terms: Partial<TransactionTerms>;
 }
@@ -29,12 +29,11 @@ const LEVELS: ReadonlySet<string> = new Set<Isolation>([
 
 /** Parses `options`. Returns `undefined` if an argument is neither a setting nor meant for Neon's proxy. */
 export function readStartupOptions(options: string): StartupOptions | undefined {
-  const commandLine = readCommandLine(options);
-  if (!commandLine.others.every((arg) => FOR_PROXY.test(arg))) return undefined;
-  const settings: (readonly [string, string])[] = [];
+  const { settings: all, others } = readCommandLine(options);
+  if (!others.every((arg) => FOR_PROXY.test(arg))) return undefined;
+  const settings: Setting[] = [];
   let terms: Partial<TransactionTerms> = {};
-  for (const [setting, value] of commandLine.settings) {
-    // PostgreSQL ignores letter case.
+  for (const [setting, value] of all) {
     const term = termOf(setting.toLowerCase(), value.toLowerCase());
     if (term === undefined) settings.push([setting, value]);
     else terms = { ...terms, ...term };
