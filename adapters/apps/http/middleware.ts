@@ -12,6 +12,7 @@ import {
   carriedBy,
   headerFor,
 } from "../../integrations/requests/bookmark-carrier.ts";
+import { Inspector } from "../../../src/ports/inspector.ts";
 import { responseWith } from "../../integrations/requests/exchange.ts";
 import { honoExchange, respond } from "../../integrations/requests/frameworks.ts";
 import { withBodyIn } from "../../integrations/requests/lazy-body.ts";
@@ -49,6 +50,16 @@ export interface MiddlewareOptions
   readonly scope?: boolean;
 }
 
+const KEYS: readonly (keyof MiddlewareOptions)[] = [
+  "role",
+  "settings",
+  "withoutTenant",
+  "readPreference",
+  "timeoutMs",
+  "bookmark",
+  "scope",
+];
+
 /**
  * Gives every request its own session as `c.var.db`. The session has a deadline, uses the request's `waitUntil` on
  * Workers, and sees the caller's earlier writes through a bookmark. An invalid bookmark is ignored.
@@ -80,6 +91,9 @@ export function holdfastMiddleware(
   if (typeof options === "function") {
     throw new UsageError("holdfastMiddleware needs a client: app.use(holdfastMiddleware(db))");
   }
+  const inspector = new Inspector();
+  inspector.onlyKnown("options", inspector.record("options", options), KEYS);
+  inspector.finish();
   const { timeoutMs = 30_000, bookmark: carrier = "cookie", readPreference } = options;
   if (options.scope !== false) checkWrapperRole(db, options);
   const wrapper = { hasSettings: hasSettings(options) };

@@ -8,7 +8,7 @@ import { UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import { checkedOptions, type SessionOptions } from "../../../src/options/call.ts";
 import { SESSION_KEYS } from "../../../src/options/generated/keys.ts";
-import { Inspector } from "../../../src/ports/inspector.ts";
+import { Inspector, withInherited } from "../../../src/ports/inspector.ts";
 import type { Session } from "../../../src/session.ts";
 import { readIn } from "../../../src/sessions/lazy-result.ts";
 import {
@@ -112,10 +112,10 @@ export function sessionPerRequest<Handlers extends object>(
 export function sessionPerRequest(
   db: Holdfast,
   handler: object,
-  options: SessionPerRequestOptions = {},
+  givenOptions: SessionPerRequestOptions = {},
 ): object {
   if (typeof db?.withSession !== "function") throw new UsageError(USAGE);
-  checkOptions(options);
+  const options = readOptions(givenOptions);
   checkWrapperRole(db, options);
   const wrap = (inner: AnyHandler, self?: object): AnyHandler => {
     const wrapper = { hasSettings: hasSettings(options) };
@@ -181,14 +181,19 @@ function isClass(handler: object): boolean {
   return Object.getOwnPropertyDescriptor(handler, "prototype")?.writable === false;
 }
 
-function checkOptions({ bookmark = "none", ...defaults }: SessionPerRequestOptions): void {
+/** Throws an `OptionError`. */
+function readOptions(given: SessionPerRequestOptions): SessionPerRequestOptions {
   const inspector = new Inspector();
+  inspector.record("options", given);
+  inspector.finish();
+  const options = withInherited(given, SESSION_KEYS), { bookmark = "none", ...defaults } = options;
   inspector.word("options.bookmark", bookmark, ["cookie", "header", "none"]);
   inspector.finish();
   checkedOptions(
     defaults as SessionOptions,
     SESSION_KEYS.filter((key) => key !== "ctx" && key !== "signal"),
   );
+  return options;
 }
 
 /** One call of a wrapped handler. */

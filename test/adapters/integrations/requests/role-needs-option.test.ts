@@ -60,6 +60,17 @@ describe.skipIf(missing)("a session with a role", () => {
       await expect(wrap(lazy, as("t1"), who(db))()).rejects.toMatchObject(REFUSED);
     });
 
+    test("drops no role that is misspelt, in a promise or of a class", async () => {
+      await using db = place.open("direct");
+      for (const options of [{ rolle: "member" }, Promise.resolve(as("t1"))]) {
+        expect(() => wrap(db, options, who(db))).toThrow(
+          expect.objectContaining({ code: "OPTION" }),
+        );
+      }
+      const inherited = wrap(db, Object.create(as("t1")), who(db));
+      expect(await (await inherited()).json()).toEqual([{ role: "member", tenant: "t1" }]);
+    });
+
     test("needs no option for settings alone", async () => {
       await using db = place.open("direct", NO_OPTION);
       const settings = { "app.tenant": "t1", search_path: ["north"] };
