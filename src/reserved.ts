@@ -102,7 +102,7 @@ export class ReservedConnection implements AsyncDisposable {
    * @param isOnly whether the connection is released after this transaction
    */
   async "~begin"(text: string, isOnly = false): Promise<void> {
-    this.#reservation.endsWithTransaction = isOnly;
+    this.#reservation.isForOneTransaction = isOnly;
     await this.#reservation.run({ text, params: [], mayDefer: true }, forAnyCaller);
   }
 

@@ -245,5 +245,5 @@ function columnOfKeyFor(
   own: Settings["columnOfKey"],
   endpoints: readonly ConfiguredEndpoint[],
 ): Settings["columnOfKey"] {
-  return own ?? endpoints.find(({ connector }) => connector.columnOfKey)?.connector.columnOfKey;
+  return own ?? endpoints.find(({ connector }) => connector?.columnOfKey)?.connector.columnOfKey;
 }

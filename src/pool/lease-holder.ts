@@ -18,7 +18,7 @@ import type { Reading, SessionReadings } from "./session-reset/session-readings.
 import {
   canReset,
   commitOf,
-  type Reset,
+  type PoolerTest,
   type ResetOutcome,
   sendWithReset,
 } from "./session-reset/with-commit.ts";
@@ -37,8 +37,6 @@ export abstract class LeaseHolder {
   protected mayHaveSet = false;
   /** The open transaction, or the next request, calls a function or a procedure, which may set a role or settings. */
   runsCode = false;
-  /** Whether it gives the connection up after one transaction, and so needs nothing that is left in the session. */
-  endsWithTransaction = true;
   /** The reset after its last commit has failed. The connection is closed, and still reports the block of that reset. */
   hasResetFailed = false;
   /** Whether it gives its connection back by `reset`, which also ends locks. Otherwise only a commit resets the session. */
@@ -91,8 +89,13 @@ export abstract class LeaseHolder {
     return false;
   }
 
-  /** For `Reset.testPooler`. */
-  protected get poolerTest(): Reset["testPooler"] {
+  /** Whether it gives the connection up after one transaction, and so needs nothing that is left in the session. */
+  protected get endsWithTransaction(): boolean {
+    return true;
+  }
+
+  /** For `Reset.poolerTest`. */
+  protected get poolerTest(): PoolerTest | undefined {
     return undefined;
   }
 
@@ -138,7 +141,7 @@ export abstract class LeaseHolder {
       : undefined;
     // A caller who goes on may still work under a function's lock.
     const endsLocks = clearsAll && this.endsWithTransaction;
-    const terms = { baseline, endsLocks, testPooler: this.poolerTest };
+    const terms = { baseline, endsLocks, poolerTest: this.poolerTest };
     const { reset, ...outcome } = await sendWithReset(connection, request, commit, terms);
     this.hasResetFailed = reset === "failed";
     if (reset === "failed") readings.noteNeeded(this.#read?.reading.opening);

@@ -99,7 +99,7 @@ async function runInTransaction<T>(
   cancel: () => void,
 ): Promise<T | undefined> {
   refuseConnector(reservation.client, plan, reservation.endpointId);
-  reservation.endsWithTransaction = true;
+  reservation.isForOneTransaction = true;
   await reservation.run({ text: "begin", params: [], mayDefer: true });
   // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
   const value = await work((statement) => {

@@ -20,7 +20,7 @@ import type { Result, Row } from "../model/result.ts";
 import { tellQuietly } from "../observability/event-bus.ts";
 import type { Lease } from "../pool/lease.ts";
 import { countReserved, type Permits } from "../pool/rules/permits.ts";
-import type { Reset, ResetOutcome } from "../pool/session-reset/with-commit.ts";
+import type { PoolerTest, ResetOutcome } from "../pool/session-reset/with-commit.ts";
 import type { Notice, Notification, TransactionState } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
@@ -103,7 +103,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   sendsTogether = false;
   /** Whether the COMMIT of a failed transaction rejects. A drop-in passes on the server's ROLLBACK, as its driver does. */
   rejectsFailedCommit: boolean;
-  override endsWithTransaction = false;
+  /** Set by a holder that releases it after one transaction. */
+  isForOneTransaction = false;
   #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
@@ -127,6 +128,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #isUnused = true;
   #isSendingBegin = false;
   #isDispensable = false;
+  #likelySets = false;
   #listens = false;
   #locks = false;
   /** Whether the open transaction has written. */
@@ -190,16 +192,25 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.isTainted ||= leavesForGood(plan);
   }
 
-  /** A statement may set a role or settings, which a pooler in transaction mode would give to its next client. */
-  noteUnseenSettings(): void {
+  /**
+   * A statement may set a role or settings, which a pooler in transaction mode would give to its next client.
+   *
+   * @param isLikely whether the code of its function is known to do that
+   */
+  noteUnseenSettings(isLikely = false): void {
     const { connection } = this;
+    this.#likelySets ||= isLikely;
     if (connection?.isPooled !== true || this.keepsSession) return;
     // Without a baseline, nothing shows whether a test of the pooler is due.
     this.runsCode ||= connection.mayHaveConnectQuery === true || !this.poolerTest;
   }
 
-  protected override get poolerTest(): Reset["testPooler"] {
-    return this.endsWithTransaction ? undefined : poolerTestOf(this);
+  protected override get endsWithTransaction(): boolean {
+    return this.isForOneTransaction;
+  }
+
+  protected override get poolerTest(): PoolerTest | undefined {
+    return this.endsWithTransaction ? undefined : poolerTestOf(this, this.#likelySets);
   }
 
   protected override noteReset(outcome: ResetOutcome["reset"]): void {

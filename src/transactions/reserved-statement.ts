@@ -9,11 +9,12 @@ import type { Call, InsideCall } from "../call/prepare-operation.ts";
 import { lendingFor, poolerError } from "../call/refuse-session-state.ts";
 import type { Break } from "../call/retry/crashes.ts";
 import { DeadlineError, isHoldfastError } from "../errors.ts";
-import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
+import { knownLending, lendingOf } from "../health/detect-pooler.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import { isDuplicate } from "../outcomes/duplicate.ts";
+import type { PoolerTest } from "../pool/session-reset/with-commit.ts";
 import type { TransactionState } from "../ports/connector.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import { commitsItself } from "../statement/implicit-commit.ts";
@@ -73,12 +74,12 @@ export async function keepsSession({ scope, endpoint, connection }: Holder): Pro
   return !endpoint || !connection || await lendingOf(scope, endpoint, connection) === "kept";
 }
 
-/** A function that finds out the pooler's mode. `undefined`: it is known to be transaction mode. */
-export function poolerTestOf(holder: Holder): (() => Promise<Lending>) | undefined {
-  const { endpoint, connection } = holder;
+/** `undefined`: the pooler is known to be in transaction mode. */
+export function poolerTestOf(holder: Holder, isDue: boolean): PoolerTest | undefined {
+  const { endpoint, connection, client: { settings } } = holder;
   if (!endpoint || !connection || knownLending(endpoint, connection) === "lent") return undefined;
   // Other clients of a full pooler wait for its session meanwhile.
-  return () => lendingFor(endpoint, connection, holder, holder.client.settings.probe.timeoutMs);
+  return { isDue, run: () => lendingFor(endpoint, connection, holder, settings.probe.timeoutMs) };
 }
 
 /** Throws if a pooler would not keep the session state that the statement leaves. */

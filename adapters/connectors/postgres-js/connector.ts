@@ -30,6 +30,7 @@ import {
   POOL_OPTIONS,
   type PostgresJsTarget,
 } from "./instance.ts";
+import { refuseIgnoredOptions } from "../../shared/postgres/connecting/ignored-tls.ts";
 import { withProtection } from "./protection.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
@@ -86,6 +87,8 @@ function connectTo(given: PostgresJsTarget): Connector["connect"] {
     let connection: PostgresJsConnection | undefined;
     let slot: ConnectSlot | undefined;
     try {
+      const { ssl } = given.options;
+      if (ssl && typeof ssl === "object") refuseIgnoredOptions(ssl);
       // postgres.js calls `Math.random` for a new connection, which Next.js allows only in a later task.
       if (mayPrerender()) await deadline.race(pause(1));
       const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);

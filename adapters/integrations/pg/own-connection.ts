@@ -295,9 +295,8 @@ export class OwnConnection extends LeaseOwner {
   /** Behind a pooler, a commit resets what a function may have set, before another client gets the server session. */
   #noteHiddenSettings(names: readonly string[]): undefined {
     if (!this.state.isInTransaction || this.lending === "kept") return;
-    if (this.#group.catalog.effectsOf(names)?.sets !== false) {
-      this.reservation?.noteUnseenSettings();
-    }
+    const found = this.#group.catalog.effectsOf(names);
+    if (found?.sets !== false) this.reservation?.noteUnseenSettings(found?.showsSet);
   }
 
   /** Called after each statement. Even after a success the connection may be gone, if it closed right behind the result. */

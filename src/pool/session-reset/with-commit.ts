@@ -29,11 +29,15 @@ export interface Reset {
   readonly baseline: string | undefined;
   /** Whether locks and the values of sequences end too. */
   readonly endsLocks: boolean;
-  /**
-   * Set if the caller goes on, behind a pooler of unknown mode: in session mode the settings are the caller's to keep. The
-   * test takes a login, so it runs only if a setting that PostgreSQL lists has changed.
-   */
-  readonly testPooler: (() => Promise<"lent" | "kept" | "unknown">) | undefined;
+  /** Set if the caller goes on, behind a pooler of unknown mode: in session mode the settings are the caller's to keep. */
+  readonly poolerTest: PoolerTest | undefined;
+}
+
+/** Finds out a pooler's mode. That takes a login, so it runs only if a setting has changed. */
+export interface PoolerTest {
+  run(): Promise<"lent" | "kept" | "unknown">;
+  /** Whether a change is known. Otherwise the server is asked, which does not list custom settings. */
+  readonly isDue: boolean;
 }
 
 /** The outcome of the caller's steps, and of the reset. */
@@ -85,7 +89,7 @@ export async function sendWithReset(
   connection: Connection,
   { steps }: RunRequest,
   commit: Commit,
-  { baseline, endsLocks, testPooler }: Reset,
+  { baseline, endsLocks, poolerTest }: Reset,
 ): Promise<ResetOutcome> {
   const earlier = steps.slice(0, -1), last = steps.at(-1) as Step; // never empty
   const isAlone = commit === "alone";
@@ -95,7 +99,7 @@ export async function sendWithReset(
     : [...earlier, { ...last, text: CHAIN }];
   const restored = baseline === undefined ? undefined : { settings: baseline };
   const text = resetTo(restored, endsLocks ? LOCKS_AND_SEQUENCES : "");
-  const first = testPooler && baseline ? checkBaseline(baseline) : text;
+  const first = poolerTest && baseline ? checkBaseline(poolerTest.isDue ? "null" : baseline) : text;
   const resetting = isAlone
     ? [IDENTITY, own(first), IDENTITY, COMMIT]
     : connection.runSteps
@@ -119,12 +123,12 @@ export async function sendWithReset(
   if (!failure) return done(after);
   if (first !== text && failure.code === OTHER_SETTINGS_FOUND) {
     // The failed block has kept the session.
-    const lending = await testPooler?.();
+    const lending = await poolerTest?.run();
     const script = lending === "kept" ? "" : `begin; ${text}; commit;`;
     const second = await runAll(connection, [ownScript(`rollback; ${script} ${IDENTITY.text}`)]);
     if (!second.failure) {
       // The pooler may have had no other session for the test. Now it has this one.
-      const mayBeKept = lending === "unknown" && await testPooler?.() !== "lent";
+      const mayBeKept = lending === "unknown" && await poolerTest?.run() !== "lent";
       return mayBeKept ? { answers: ofCaller, reset: "changed" } : done(second.answers[0]);
     }
   }

@@ -1,6 +1,6 @@
 /** Frequent mistakes with a client, whose errors say what to write instead. */
 
-import { beforeAll, describe, expect, test, vi } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
@@ -111,14 +111,13 @@ describe.skipIf(whyNoCluster())(`mistakes ${whyNoCluster() ?? ""}`, () => {
   );
 
   test.each([Pool, Client])(
-    "holdfast/pg warns once of a transaction, and not of a session (%#)",
+    "holdfast/pg refuses a transaction, and not a session (%#)",
     async (Class) => {
-      using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
       await new Class(db.session()).end();
-      expect(warn).not.toHaveBeenCalled();
-      await db.transaction((tx) => new Class(tx as never).end());
-      await db.reserve((one) => new Class(one as never).end());
-      expect(warn.mock.calls).toEqual([[expect.stringContaining("run outside it")]]);
+      const refuse = async (given: object) =>
+        expect(() => new Class(given as never)).toThrow("would run outside it");
+      await db.transaction(refuse);
+      await db.reserve(refuse);
     },
   );
 });

@@ -24,6 +24,7 @@ create function enter() returns int language plpgsql as $$ begin
   return 1;
 end $$;
 create procedure enter_and_commit() language plpgsql as $$ begin perform public.enter(); commit; end $$;
+create function set_tenant() returns text language sql as $$ select set_config('app.tenant', 'ann', false) $$;
 create function tax() returns int language sql as 'select 1';
 create table note (id int unique deferrable initially deferred);
 create table seen (who text, tenant text);
@@ -129,6 +130,15 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("what a function sets", () => {
     },
   );
 
+  test.each(["db.transaction", "Kysely", "sql.begin", "holdfast/pg"] as const)(
+    "is gone after %s, also if it is only a custom setting",
+    async (name) => {
+      const { url, other, found } = await behindPooler();
+      const use = () => TRANSACTIONS[name](open(url), "select set_tenant()");
+      expect(await seenDuring(other, use)).toEqual(found);
+    },
+  );
+
   test.each(["db.transaction", "Kysely", "db.reserve"] as const)(
     "is gone after %s over holdfast/postgres-js",
     async (name) => {
@@ -227,6 +237,15 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("what a function sets", () => {
       });
     },
   );
+
+  test("stays with a client of holdfast/pg in undeclared session mode", async () => {
+    const { url } = await behindPooler({ mode: "session", size: 5 });
+    const pool = new Pool(open(url)), client = await pool.connect();
+    await inOrder(["begin", "select set_tenant()", "commit"], (text) => client.query(text));
+    expect((await client.query(STATE)).rows).toMatchObject([{ tenant: "ann" }]);
+    client.release();
+    await pool.end();
+  });
 
   describe.each(["postgres", "postgres-js", "neon"])("without a pooler, over %s", (name) => {
     test.each(["db.transaction", "Drizzle", "Kysely"] as const)("ends with %s", async (way) => {

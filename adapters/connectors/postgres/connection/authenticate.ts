@@ -12,7 +12,7 @@ import { isLoopback, type TlsPlan } from "../../../shared/postgres/config/tls.ts
 import { type Account, Authentication } from "../../../shared/postgres/protocol/authentication.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
 import { WEB_CRYPTO } from "../../../shared/postgres/protocol/scram.ts";
-import { isWorkerd } from "./workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { readCertificate } from "../../../shared/postgres/protocol/certificate.ts";
 import { quietly } from "../../../../src/model/quietly.ts";
 

@@ -19,7 +19,7 @@ import {
 } from "../../../shared/postgres/protocol/cancel-request.ts";
 import { ConnectDeadline } from "../../../shared/postgres/connecting/connect-deadline.ts";
 import { openSocket } from "./socket.ts";
-import { isWorkerd } from "./workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { backoffMs } from "../../../../src/time/backoff.ts";
 import { SOCKET_TIMEOUT_MS, UNCONFIRMED_MS } from "./limits.ts";
 

@@ -15,20 +15,15 @@ import {
   readCertificate,
   readEcdsaSignature,
 } from "../../../shared/postgres/protocol/certificate.ts";
+import { isBeforeDeno28 } from "../../../shared/postgres/connecting/ignored-tls.ts";
 import { connectFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
 import { MAX_CHAIN_LENGTH } from "./limits.ts";
 
 /** The versions that have the flaw, but do not show the chain. */
 const WITHOUT_CHAIN = /^2\.7\.1[34]/;
-/** The other versions before 2.8 do not have the flaw. Supabase's runtime says "compatible with Deno v2.1.4". */
-const BEFORE_2_8 = /(?:^|v)(?:1|2\.[0-7])\./;
 
 declare const Deno: { readonly version: { readonly deno: string } };
-
-export function isBeforeDeno28(): boolean {
-  return BEFORE_2_8.test(Deno.version.deno);
-}
 
 /** Rejects with a `Failure` if Deno has accepted a chain that does not lead to `ca`, or that cannot be verified. */
 export async function checkChain(socket: TLSSocket, options: ConnectionOptions): Promise<void> {
@@ -38,6 +33,7 @@ export async function checkChain(socket: TLSSocket, options: ConnectionOptions):
       "Deno 2.7.13 and 2.7.14 cannot verify a certificate against ca: use Deno 2.8 or later";
     throw connectFailure("CERT_UNTRUSTED", message);
   }
+  // The other versions before 2.8 do not have the flaw.
   if (isBeforeDeno28()) return;
   if (options.ca && !await leadsTo(options.ca, socket).catch(() => false)) {
     const message = "The server's certificate has expired, or is not signed by a trusted authority";

@@ -16,8 +16,8 @@ import type { ConnectDeadline } from "../../../shared/postgres/connecting/connec
 import type { Address } from "../../../shared/postgres/config/addresses.ts";
 import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
 import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
-import { isWorkerd } from "./workerd.ts";
-import { refuseIgnoredOptions } from "./ignored-tls.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
+import { refuseIgnoredOptions } from "../../../shared/postgres/connecting/ignored-tls.ts";
 import { checkChain } from "./deno-chain.ts";
 import { SSL_ACCEPTED, SSL_DECLINED } from "../../../shared/postgres/protocol/codes.ts";
 import { CLOSE_TIMEOUT_MS, MIN_FREED_BYTES, READ_BUFFER_BYTES } from "./limits.ts";

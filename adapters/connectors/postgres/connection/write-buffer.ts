@@ -11,7 +11,7 @@ import type { Socket } from "node:net";
 import { setImmediate } from "node:timers";
 import { isFake } from "../../../shared/runtimes/fake-timers.ts";
 import { MessageWriter } from "../../../shared/postgres/protocol/frontend.ts";
-import { isWorkerd } from "./workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { WORTH_A_WRITE } from "./limits.ts";
 
 /** The number of connections in this isolate that await a response. */

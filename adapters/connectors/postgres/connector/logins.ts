@@ -7,7 +7,7 @@
 import type { Login } from "../../../shared/postgres/config/environment.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
 import type { ConnectDeadline } from "../../../shared/postgres/connecting/connect-deadline.ts";
-import { isWorkerd } from "../connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import type { Account } from "../../../shared/postgres/protocol/authentication.ts";
 import {
   credentialsFailure,

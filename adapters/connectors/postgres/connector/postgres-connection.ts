@@ -33,7 +33,7 @@ import { StatementSender } from "../connection/statements/statement-sender.ts";
 import { statementRun } from "../connection/statements/with-settings.ts";
 import { Step } from "../connection/step.ts";
 import { WorkerSocket } from "../connection/worker-socket.ts";
-import { isWorkerd } from "../connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { answerOf } from "../../../shared/postgres/protocol/answer.ts";
 import type { Account } from "../../../shared/postgres/protocol/authentication.ts";
 import {

@@ -9,7 +9,7 @@
 
 import type { Holdfast } from "../../../../mod.ts";
 import { connect } from "../../../connectors/postgres/mod.ts";
-import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";

@@ -15,7 +15,7 @@ import {
 import { readEndTimeout } from "../../../../src/client/usage.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
-import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
 import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
 import type { Config } from "./config.ts";

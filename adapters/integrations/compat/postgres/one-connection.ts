@@ -259,7 +259,10 @@ export class OneConnection {
 }
 
 function connectionsOpenedBy({ "~parts": { client, scope } }: Session): number {
-  return client.endpoints.values().reduce((sum, one) => sum + scope.poolOf(one).counts.created, 0);
+  return [...client.endpoints.values()].reduce(
+    (sum, one) => sum + scope.poolOf(one).counts.created,
+    0,
+  );
 }
 
 function isLost(connection: ReservedConnection): boolean {

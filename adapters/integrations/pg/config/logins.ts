@@ -18,7 +18,7 @@ import { constants } from "node:os";
 import pg from "pg";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
-import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { Logins } from "../../../connectors/postgres/connector/logins.ts";
 import { LOST, toFatalError } from "../to-pg-error.ts";
 import type { Resolved, Server } from "./config.ts";

@@ -9,7 +9,7 @@ import { wait } from "../../../../src/async/wait.ts";
 import { OptionError } from "../../../../src/errors.ts";
 import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { SharedWrites } from "../../../../src/sessions/causal-session.ts";
-import { isWorkerd } from "../../../connectors/postgres/connection/workerd.ts";
+import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { recentEntry } from "../../../shared/query-builders/config-key.ts";
 import type { Server } from "./config.ts";
 import { detached, resolveReplica, sharingKey } from "./resolve.ts";

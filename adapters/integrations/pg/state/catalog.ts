@@ -29,7 +29,10 @@ export interface HiddenEffects extends StateEffects {
   readonly locks: boolean;
 }
 
-export interface CatalogEffects extends HiddenEffects, LocksOfCode {}
+export interface CatalogEffects extends HiddenEffects, LocksOfCode {
+  /** Whether a function's source shows a change of a setting, which for `sets` dynamic SQL may also hide. */
+  readonly showsSet: boolean;
+}
 
 /**
  * For one name: its effects, and in `names` the objects that its functions use. For a total of several names (`totalOf`):
@@ -137,6 +140,7 @@ export class Catalog {
 function emptyEntry(askedAt: number): Entry {
   return {
     sets: false,
+    showsSet: false,
     holds: false,
     locks: false,
     takesLock: false,
@@ -151,6 +155,7 @@ function totalOf(names: readonly string[], entries: Entries): Entry {
   for (const name of reached) {
     const entry = entries.get(name) ?? emptyEntry(0);
     total.sets ||= entry.sets;
+    total.showsSet ||= entry.showsSet;
     total.holds ||= entry.holds;
     total.locks ||= entry.locks;
     total.takesLock ||= entry.takesLock;
@@ -169,10 +174,9 @@ function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Ent
     const [, name, volatility, language, source, targets] = row;
     const isVolatile = volatility === "v", code = source ?? `${name}(`;
     // Dynamic SQL, and code that cannot be searched, are assumed to leave state only in a volatile function.
-    const { sets, holds } = effectsByKeywords(
-      isVolatile ? code : code.replace(/execute/gi, ""),
-      !!targets,
-    );
+    const shown = effectsByKeywords(code.replace(/execute/gi, ""), !!targets);
+    const { sets, holds } = isVolatile ? effectsByKeywords(code, !!targets) : shown;
+    entry.showsSet ||= shown.sets;
     const isOpaque = source === null
       ? key === `f${name}` && !isKnown(name, undefined, "postgres")
       : !/^(?:plpg)?sql$/.test(language);

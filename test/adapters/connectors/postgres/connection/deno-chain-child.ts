@@ -1,6 +1,7 @@
 /** Logs in with each URL, and prints the outcomes. */
 
 import process from "node:process";
+import { postgresJs } from "../../../../../adapters/connectors/postgres-js/mod.ts";
 import { postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
 import type { Failure } from "../../../../../src/model/failure.ts";
 
@@ -10,7 +11,8 @@ console.warn = () => warnings++;
 for (const [name, url] of JSON.parse(process.argv[2] ?? "") as [string, string][]) {
   warnings = 0;
   try {
-    await (await postgres(url).connect({ timeoutMs: 30_000 })).close();
+    const connector = name === "postgresJs" ? postgresJs(url) : postgres(url);
+    await (await connector.connect({ timeoutMs: 30_000 })).close();
     outcomes[name] = warnings === 0 ? "accepted" : "warned";
   } catch (error) {
     const { code = "" } = error as Failure;

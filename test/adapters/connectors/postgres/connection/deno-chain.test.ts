@@ -78,6 +78,19 @@ test.skipIf(missing).each([
   expect(JSON.parse(stdout)).toEqual({ withoutList: "accepted", modern: "accepted", revoked });
 });
 
+test.skipIf(missing)("on Deno, holdfast/postgres-js refuses a revocation list too", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-revoked-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const issue = issuerIn(folder), root = issue({ name: "root", extensions: AUTHORITY });
+  const leaf = issue({ by: root, extensions: SERVER });
+  await using gate = await openGate(tlsServer("S", { cancels: [], secured: [] }, leaf));
+  const query = `sslmode=verify-ca&sslrootcert=${root.path}.crt&sslcrl=${revoke(leaf, root)}`;
+  const child = fileURLToPath(new URL("deno-chain-child.ts", import.meta.url));
+  const urls = JSON.stringify([["postgresJs", `${gate.url}?${query}`]]);
+  const { stdout } = await run("deno", ["run", "-A", child, urls]);
+  expect(JSON.parse(stdout)).toEqual({ postgresJs: "ERR_OPTION_NOT_IMPLEMENTED" });
+});
+
 test("a certificate's canonical form has no longer length and no trailing bytes", () => {
   const { raw } = new X509Certificate(CERTIFICATE);
   const longer = Buffer.concat([Buffer.from("308300", "hex"), raw.subarray(2)]);

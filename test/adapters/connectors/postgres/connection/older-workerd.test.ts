@@ -8,7 +8,7 @@ import { openGate } from "../gate.ts";
 import { tlsServer } from "../tls-server.ts";
 
 vi.mock(
-  "../../../../../adapters/connectors/postgres/connection/workerd.ts",
+  "../../../../../adapters/shared/runtimes/workerd.ts",
   () => ({ isWorkerd: true }),
 );
 vi.mock("../../../../../adapters/shared/postgres/protocol/node-modules.ts", async (original) => {

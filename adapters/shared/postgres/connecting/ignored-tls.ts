@@ -7,9 +7,10 @@
 
 import type { ConnectionOptions } from "node:tls";
 import { quietly } from "../../../../src/model/quietly.ts";
-import { connectFailure } from "../../../shared/postgres/protocol/failure.ts";
-import { isBeforeDeno28 } from "./deno-chain.ts";
-import { isWorkerd } from "./workerd.ts";
+import { connectFailure } from "../protocol/failure.ts";
+import { isWorkerd } from "../../runtimes/workerd.ts";
+
+declare const Deno: { readonly version: { readonly deno: string } };
 
 type Name = keyof ConnectionOptions;
 
@@ -43,6 +44,11 @@ export function refuseIgnoredOptions(options: ConnectionOptions): void {
     } }. The same holds for the ssl… parameters and PGSSL… variables. ` +
       (isWorkerd ? FOR_WORKERS : FOR_DENO),
   );
+}
+
+/** Supabase's runtime says "compatible with Deno v2.1.4". */
+export function isBeforeDeno28(): boolean {
+  return /(?:^|v)(?:1|2\.[0-7])\./.test(Deno.version.deno);
 }
 
 function ignoredNames(): readonly Name[] {
