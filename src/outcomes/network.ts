@@ -39,7 +39,7 @@ const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     ["EPROTO", MISCONFIGURED],
     // postgres.js: the server could not prove that it knows the password, or asks for an unsupported login
     // method.
-    ["SASL_SIGNATURE_MISMATCH AUTH_TYPE_NOT_IMPLEMENTED", MISCONFIGURED],
+    ["SASL_SIGNATURE_MISMATCH AUTH_TYPE_NOT_IMPLEMENTED AUTH_METHOD_REFUSED", MISCONFIGURED],
   ])
 );
 

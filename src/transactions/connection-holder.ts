@@ -49,8 +49,6 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
   breaks: Break[] | undefined;
   routedAs: Operation | undefined;
   exclusiveUse: ExclusiveUse | undefined;
-  /** Whether what a function sets outlasts a transaction on a direct connection, as with the driver of a drop-in. */
-  keepsSettings = false;
   /** The error of a statement whose caller has other settings. */
   otherSettings: (() => UsageError | undefined) | undefined;
   /** The end of the last turn that was asked for. Never rejects. */

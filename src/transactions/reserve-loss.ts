@@ -62,7 +62,7 @@ export function settingsNotKept(endpoint: HealthEndpoint): Loss {
     `A function has set a role or settings on a reserved connection, and endpoint "${endpoint.id}" is a pooler that ` +
     "may give each transaction another session. They were reset, and nothing more runs on the connection. " +
     "Call the function in the transaction that needs it, or use db.withSession(work, { role, settings }). " +
-    'If the pooler is in session mode, say so: pooler: "session"';
+    'If the pooler is in session mode, say so in createHoldfast(): pooler: "session" beside the id of the endpoint';
   return (executed) => new UsageError(message, facts(endpoint, executed));
 }
 

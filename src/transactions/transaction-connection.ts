@@ -119,8 +119,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   noteState({ classification }: Plan): void {
     this.isTainted ||= classification.leavesState;
-    this.runsCode ||= runsCode(classification) && this.client.dialect === "postgres" &&
-      (!this.keepsSettings || this.connection?.isPooled === true);
+    this.runsCode ||= runsCode(classification) && this.client.dialect === "postgres";
   }
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */

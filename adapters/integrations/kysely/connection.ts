@@ -17,6 +17,7 @@ import {
   UsageError,
 } from "../../../mod.ts";
 import { stream } from "../../../src/streaming/stream.ts";
+import { runsCode } from "../../../src/statement/classify.ts";
 import { beginsQuery } from "../../../src/statement/keywords.ts";
 import { firstWord } from "../../../src/statement/lexer.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
@@ -88,7 +89,7 @@ export class HoldfastConnection implements DatabaseConnection {
       if (this.#running !== undefined) how = { signal: this.#running.signal, ...how };
       if (this.isMigrating) how = { ...how, timeoutMs: timeoutOf(session) };
       let result: ConvertibleResult<never> | undefined;
-      if (this.#reserved === undefined && !this.#needsSession(session, sql)) {
+      if (this.#reserved === undefined && !this.#needsSession(session, sql, options)) {
         try {
           result = await session.query(sql, params, how);
         } catch (error) {
@@ -134,8 +135,12 @@ export class HoldfastConnection implements DatabaseConnection {
   }
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */
-  #needsSession(session: Session, text: string): boolean {
-    return CONNECTION_ID_CALL.test(text) || session["~planOf"](text).loss !== undefined;
+  #needsSession(session: Session, text: string, options: object | undefined): boolean {
+    const { loss, classification } = session["~planOf"](text);
+    if (loss !== undefined || CONNECTION_ID_CALL.test(text)) return true;
+    // A function may set a role for the rest of `connection()`, and for no other caller.
+    return this.#acquiredWith !== undefined && runsCode(classification) &&
+      purposeOf(this.#acquiredWith, options) === "connection";
   }
 
   /**

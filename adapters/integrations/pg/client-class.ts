@@ -23,6 +23,7 @@ import {
   isHoldfast,
   needsOwnConnection,
   NO_SESSIONS,
+  refuseMisplacedGuard,
   type Resolved,
   type Server,
 } from "./config/config.ts";
@@ -48,6 +49,7 @@ export function clientClass(driver: PgDriver): ClientClass {
       if (isHoldfast(first)) refuseUnapplied(first, options, "Client");
       const given = isHoldfast(first) ? membershipOf(driver, { db: first, options }) : undefined;
       const config = isHoldfast(first) ? { ...options, ...NO_ADDRESS } : copyConfig(first);
+      refuseMisplacedGuard(config);
       const connection = new ClientConnection(
         driver,
         () => given ?? joinShared(driver, serverOf(this, config)),

@@ -18,7 +18,7 @@ import { refuseUnapplied } from "./config/given-options.ts";
 import { PoolServer } from "./config/pool-server.ts";
 import type { Source } from "./config/source.ts";
 import type { PgDriver } from "./driver.ts";
-import { copyConfig, isHoldfast, type PoolConfig } from "./config/config.ts";
+import { copyConfig, isHoldfast, type PoolConfig, refuseMisplacedGuard } from "./config/config.ts";
 import { hasOneClient, refuseQuery, spansCalls } from "./open-transaction.ts";
 import { LOST } from "./to-pg-error.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
@@ -77,6 +77,7 @@ export function poolClass(driver: PgDriver, OwnClient: typeof pg.Client): PoolCl
       }
       if (isHoldfast(first)) refuseUnapplied(first, options, "Pool");
       const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
+      refuseMisplacedGuard(config);
       super(config);
       // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
       // an idle client that lost its connection. Only the loss of an advisory lock or a LISTEN must reach the application.

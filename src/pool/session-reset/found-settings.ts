@@ -55,9 +55,26 @@ export function checkSettings(found: string, exempt: readonly number[] = []): st
   return `do $$ ${ifChanged(found, raise, `(${settings})`)} $$`;
 }
 
-/** Fails if the session has other settings than `baseline`, an expression that may be NULL. */
+/**
+ * Finds the name of a custom setting in a function's code. The brackets keep the driver, and a proxy that pins sessions, from
+ * reading a change of settings in the pattern itself.
+ */
+const CUSTOM_NAME =
+  "(?:s[e]t_config[[:space:](]+''+|[[:<:]]s[e]t[[:space:]]+(?:session[[:space:]]+)?\"?)" +
+  "([[:alnum:]_]+[.][[:alnum:]_.]+)";
+
+/**
+ * Whether a custom setting has a value. PostgreSQL lists none, so their names come from the functions that are neither built
+ * in (an OID below 16384) nor compiled (languages 12 and 13). A body in standard SQL is only in the function's definition.
+ */
+const HAS_CUSTOM_SETTING = `exists (select from pg_catalog.pg_proc, pg_catalog.regexp_matches(
+case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end, '${CUSTOM_NAME}', 'gi') as named
+where oid >= 16384 and prolang > 13 and pg_catalog.current_setting(named[1], true) <> '')`;
+
+/** Fails if the session may have other settings than `baseline`, an expression that may be NULL. */
 export function checkBaseline(baseline: string): string {
-  return `do $$ /* holdfast: checks the session */ begin if (${READ_SETTINGS}) is distinct from ${baseline} then ` +
+  const isChanged = `(${READ_SETTINGS}) is distinct from ${baseline} or ${HAS_CUSTOM_SETTING}`;
+  return `do $$ /* holdfast: checks the session */ begin if ${isChanged} then ` +
     `raise 'holdfast: a function has changed this server session' using errcode = '${OTHER_SETTINGS_FOUND}'; end if; end $$`;
 }
 

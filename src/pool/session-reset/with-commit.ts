@@ -36,7 +36,7 @@ export interface Reset {
 /** Finds out a pooler's mode. That takes a login, so it runs only if a setting has changed. */
 export interface PoolerTest {
   run(): Promise<"lent" | "kept" | "unknown">;
-  /** Whether a change is known. Otherwise the server is asked, which does not list custom settings. */
+  /** Whether a change is known. Otherwise the server is asked, which does not find a setting whose name a function computes. */
   readonly isDue: boolean;
 }
 

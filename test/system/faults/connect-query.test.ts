@@ -339,8 +339,9 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("behind a connect_query", () =>
     const untouched = [{ current_user: "web", own: true }];
     const reserved = await db.reserve();
     await reserved["~begin"]("begin");
+    await reserved.query("select leave()");
     // The reset after a script that commits follows at the release.
-    await reserved.query("select leave(); commit");
+    await reserved.query("select 1; commit");
     await other.query("begin");
     const { rows: session } = await db.query(PID);
     expect((await other.query(isOwn)).rows).toMatchObject([{ own: false }]);

@@ -14,7 +14,7 @@ import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { startDouble } from "../../neon/double.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../support/cluster/pooler.ts";
 
 const SCHEMA = `
@@ -25,6 +25,7 @@ create function enter() returns int language plpgsql as $$ begin
 end $$;
 create procedure enter_and_commit() language plpgsql as $$ begin perform public.enter(); commit; end $$;
 create function set_tenant() returns text language sql as $$ select set_config('app.tenant', 'ann', false) $$;
+create function sign_in() returns text return set_tenant();
 create function tax() returns int language sql as 'select 1';
 create table note (id int unique deferrable initially deferred);
 create table seen (who text, tenant text);
@@ -130,14 +131,35 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("what a function sets", () => {
     },
   );
 
-  test.each(["db.transaction", "Kysely", "sql.begin", "holdfast/pg"] as const)(
-    "is gone after %s, also if it is only a custom setting",
-    async (name) => {
-      const { url, other, found } = await behindPooler();
-      const use = () => TRANSACTIONS[name](open(url), "select set_tenant()");
-      expect(await seenDuring(other, use)).toEqual(found);
+  test.each(Object.entries({ ...TRANSACTIONS, ...STATEMENTS }).slice(0, -1))(
+    "is gone after %s, also if it is only a custom setting of a nested function",
+    async (_name, use) => {
+      const { url, other, found } = await behindPooler({ size: 3 });
+      expect(await seenDuring(other, () => use(open(url), "select sign_in()"))).toEqual(found);
     },
   );
+
+  test("holds for the rest of kysely.connection(), and for no other caller", async () => {
+    const db = open(cluster.primary.url()), { rows: found } = await db.query(STATE);
+    await new Kysely({ dialect: new HoldfastDialect(db) }).connection().execute(async (own) => {
+      await sql.raw(ENTER).execute(own);
+      expect((await sql.raw(STATE).execute(own)).rows).toMatchObject([{ who: "ann" }]);
+    });
+    expect((await db.query(STATE)).rows).toEqual(found);
+  });
+
+  test("ends with sql.begin() and sql.reserve() on the drop-in's own connections", async () => {
+    const tag = dropIn(cluster.primary.url(), { max: 2 }), found = await tag.unsafe(STATE);
+    onTestFinished(() => tag.end());
+    const both = () => Promise.all([1, 2].map(() => tag.begin((tx) => tx.unsafe(STATE))));
+    await tag.begin((tx) => tx.unsafe(ENTER));
+    expect(await both()).toEqual([found, found]);
+    const reserved = await tag.reserve();
+    await reserved.unsafe(ENTER);
+    reserved.release();
+    await until(() => tag.stats.leased === 0, { what: "the release" });
+    expect(await both()).toEqual([found, found]);
+  });
 
   test.each(["db.transaction", "Kysely", "db.reserve"] as const)(
     "is gone after %s over holdfast/postgres-js",

@@ -19,6 +19,7 @@ import { foreignOptions } from "../../../shared/postgres/config/postgres-js-opti
 import { readTransform, type Transform } from "../../../shared/postgres/types/transform.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { type Converters, convertersOf } from "./converters.ts";
+import { withOwnOptions } from "./errors.ts";
 import { readDirectServer, readServer, secondsToMs, type Server } from "./server.ts";
 import type { CustomTypes, Options, ParsedOptions, PostgresType } from "./types.ts";
 
@@ -153,7 +154,11 @@ function configOf(
 ): Config {
   const { transform, types } = options;
   const { column, value, row } = readTransform(withoutUndefined(transform), problems) ?? {};
-  if (problems.length > 0) throw new OptionError(problems);
+  if (problems.length > 0) {
+    throw new OptionError(
+      problems.map((one) => ({ ...one, allowed: withOwnOptions(one.allowed) })),
+    );
+  }
   const customTypes = new Map(
     Object.values(types ?? {}).flatMap((one) =>
       [one.to, one.from].flat().map((type) => [Number(type), one] as const)

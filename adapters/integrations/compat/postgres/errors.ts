@@ -96,7 +96,7 @@ export function withOwnPaths(error: unknown): unknown {
 }
 
 /** holdfast's driver gives advice with its option `tls`, which here is `ssl`. */
-function withOwnOptions(message: string): string {
+export function withOwnOptions(message: string): string {
   return message.replace('tls: "disable"', "ssl: false").replace("tls: {", "ssl: {");
 }
 

@@ -14,6 +14,7 @@ import {
 } from "../../../../mod.ts";
 import { readEndTimeout } from "../../../../src/client/usage.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
+import { runsCode } from "../../../../src/statement/classify.ts";
 import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
 import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
@@ -91,11 +92,10 @@ export class Instance implements Place {
     // A statement may have `query_timeout`, and on the application's client a session's timeout and a trace.
     const hasOwnLimits = this.handle !== undefined || this.config.limit.timeoutMs !== undefined;
     if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
-    if (host.kind === "transaction") host.owner.keepsSettings = this.handle === undefined;
     const run: Place["run"] = ({ text, values }, work) => {
       const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
       this.#note(plan);
-      if (plan.classification.leavesState) this.#withState.add(on);
+      if (plan.classification.leavesState || runsCode(plan.classification)) this.#withState.add(on);
       if ("savepoint" in on) {
         return plan.control ? work(on, plan).catch(adviseOneSession) : work(on, plan);
       }
@@ -193,8 +193,7 @@ export class Instance implements Place {
   }
 
   #note(plan: Plan): void {
-    const { callsUnknown, leavesState, queryType } = plan.classification;
-    const mayLeaveState = callsUnknown || leavesState || queryType === "procedure" ||
+    const mayLeaveState = runsCode(plan.classification) || plan.classification.leavesState ||
       controlsTransaction(plan);
     if (!mayLeaveState || this.#keepsClient || !this.#db) return;
     this.#keepsClient = true;

@@ -49,6 +49,12 @@ export function refuseTransaction(given: unknown): void {
   );
 }
 
+/** `pg` drops the fields that it does not know, and a pool without this one would run every call. */
+export function refuseMisplacedGuard(config: object): void {
+  if (Reflect.get(config, "requireTenant") === undefined) return;
+  throw new UsageError("requireTenant has no effect there. Write holdfast: { requireTenant }");
+}
+
 /**
  * Whether a client gets a real connection of `pg`. The replication protocol and a socket given as `stream` can be
  * neither routed nor retried.

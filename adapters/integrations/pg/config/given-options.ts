@@ -8,6 +8,7 @@
 import type { Holdfast, Session } from "../../../../mod.ts";
 import { UsageError } from "../../../../src/errors.ts";
 import type { ServerAddress } from "../../../../src/ports/server-address.ts";
+import { impliedSetting } from "../../../shared/postgres/config/other-drivers.ts";
 import { isLoopback } from "../../../shared/postgres/config/tls.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { type ClientConfig, copyConfig } from "./config.ts";
@@ -46,7 +47,13 @@ const RULES: readonly Rule[] = [
     advice: "Remove it, or connect() a second client with that URL",
   },
   {
-    names: ["options", "statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout"],
+    names: [
+      "options",
+      "search_path",
+      "statement_timeout",
+      "lock_timeout",
+      "idle_in_transaction_session_timeout",
+    ],
     holds: (value, { options, startup }, name) =>
       String(value) === String(name === "options" ? options : Reflect.get(startup?.() ?? {}, name)),
     advice: "Move the settings to connect(url, { connection: { search_path, statement_timeout } })",
@@ -57,15 +64,22 @@ const RULES: readonly Rule[] = [
     advice: "Move it to connect(): sslmode=verify-full in the URL, or the option tls",
   },
   {
-    names: ["sslrootcert", "sslcert", "sslkey", "enableChannelBinding"],
-    advice: "Move it to the URL of connect(), where channel binding is channel_binding=require",
+    names: ["sslrootcert", "sslcert", "sslkey"],
+    advice: "Name the file only in the URL of connect()",
+  },
+  {
+    names: ["enableChannelBinding"],
+    advice: "Write channel_binding=require in the URL of connect()",
   },
   {
     names: ["role", "settings"],
     advice:
       "Give it to db.withSession(work, { role, settings }), or pass db.session({ role, settings }) in place of db",
   },
-  { names: ["holdfast", "requireTenant"], advice: "Move these options to connect()" },
+  {
+    names: ["holdfast", "requireTenant", "connection", "tls"],
+    advice: "Move these options to connect()",
+  },
   {
     names: ["stream", "replication"],
     advice: "Pass a configuration of pg in place of db",
@@ -124,7 +138,7 @@ function partsOf(connectionString: unknown): Given {
     const named = Object.entries(parts).filter(([, value]) => value !== "");
     return Object.fromEntries([
       ...named.map(([name, value]) => [name, decodeURIComponent(value)]),
-      ...url.searchParams,
+      ...Array.from(url.searchParams, (pair) => impliedSetting(...pair) ?? pair),
     ]) as Given;
   } catch {
     throw new UsageError(

@@ -48,8 +48,9 @@ export function readProtection(
     const value = Reflect.get(options, name) as string || url.get(name) || readVariable(variable);
     if (value) parameters.set(name, String(value));
   }
-  const written = options.ssl !== undefined ? options.ssl : sslOfUrl(url);
-  const ssl = written !== undefined ? written : sslOfVariables() ?? impliedBy(parameters);
+  // An unset variable of the application, as in `ssl: env.SSL`, does not turn off what the URL asks for.
+  const written = (options.ssl ?? "") !== "" ? options.ssl : sslOfUrl(url);
+  const ssl = written ?? (sslOfVariables() || impliedBy(parameters));
   const acceptsClear = written === undefined && (ssl === "prefer" || ssl === "allow");
   const mode = acceptsClear ? "prefer" : modeOf(ssl);
   for (const name of ["ssl", "sslmode"]) parameters.delete(name);
@@ -75,7 +76,7 @@ function sslOfUrl(url: Conninfo): string | undefined {
 
 function sslOfVariables(): string | undefined {
   const mode = readVariable("PGSSLMODE") || readVariable("PGSSL");
-  if (mode) return mode;
+  if (mode) return modeOf(mode) === "disable" ? undefined : mode;
   if (readVariable("PGSSLROOTCERT") === "system") return "verify-full";
   return readVariable("PGREQUIRESSL") === "1" ? "require" : undefined;
 }

@@ -138,7 +138,7 @@ function droppedFailure(dropped: readonly Setting[]): Failure {
   return connectFailure(
     "SETTING_DROPPED",
     `The pooler drops settings of the login (${namesOf(dropped)}). ` +
-      "Give the role the same values (alter role … set …), or use the database's direct address",
+      "Give the role the same values (alter role … set …) and let the pooler reconnect, or use the database's direct address",
   );
 }
 

@@ -170,7 +170,7 @@ function unsupported(method: string): Error {
 
 function forbidden(method: string): Error {
   return connectFailure(
-    "AUTH_TYPE_NOT_IMPLEMENTED",
+    "AUTH_METHOD_REFUSED",
     `The server's method of login is "${method}", which require_auth does not allow, so no password was sent. ` +
       "Check the address, and the method in pg_hba.conf",
   );

@@ -55,7 +55,7 @@ describe.skipIf(whyNoCluster())(
           await second.begin((tx) => tx`select set_tenant('bob')`);
           await first.unsafe("select 1; select 2");
           expect([await tenantOf(first), await tenantOf(second), await tenantOf(open(options))])
-            .toEqual(["ann", "bob", null]);
+            .toEqual(["ann", max === 1 ? "bob" : "", null]);
         },
       );
 

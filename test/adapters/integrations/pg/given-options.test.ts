@@ -55,6 +55,8 @@ describe.skipIf(whyNoCluster() !== undefined)("an option of pg", () => {
     { settings: { "app.tenant": "secret" } },
     { requireTenant: "role" },
     { holdfast: { requireTenant: "role" } },
+    { connection: { role: "secret" } },
+    { tls: true },
     { stream: () => new Socket() },
     { replication: "database" },
   ])(
@@ -68,8 +70,16 @@ describe.skipIf(whyNoCluster() !== undefined)("an option of pg", () => {
     },
   );
 
+  test("requireTenant is refused among the fields of pg, which would drop it", () => {
+    for (const Class of [Pool, Client]) {
+      expect(() => new Class({ requireTenant: "role" } as never)).toThrow(refusal("holdfast: {"));
+    }
+  });
+
   test.for([
     ["options", "options=-c%20search_path%3Dacme"],
+    ["search_path", "search_path=acme"],
+    ["search_path", "schema=acme"],
     ["sslmode", "sslmode=verify-full"],
     ["sslrootcert", "sslrootcert=missing.pem"],
     ["user", "user=reader"],
