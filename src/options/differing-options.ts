@@ -30,7 +30,7 @@ export function refuseDifferences(
       if (refused.has(name)) continue;
       refused.add(name);
       const option = name.split(".").reduce(at, `${path}.connector`);
-      inspector.add(option, `not the same as at the endpoint "${other.id}"`, adviceFor(name));
+      inspector.add(option, `another value than at the endpoint "${other.id}"`, adviceFor(name));
     }
   }
 }

@@ -213,7 +213,7 @@ describe("endpoints that differ in a value option", () => {
     const endpoints = connectors().map(endpointOf);
     expect(problemsOf(() => createHoldfast({ endpoints, warnings: false }))[0]).toEqual({
       path: `endpoints[1].connector.${name}`,
-      value: 'not the same as at the endpoint "e0"',
+      value: 'another value than at the endpoint "e0"',
       allowed: expect.stringContaining(`connect([primary, replica], { ${name.split(".")[0]} })`),
     });
   });

@@ -201,7 +201,7 @@ describe.skipIf(missing)("a session's role and settings", () => {
     for (const url of [place.cluster.primary.url(), place.poolerUrl]) {
       await using trips = await countRoundTrips(Number(new URL(url).port));
       const lines = trips.record();
-      await using db = connect(trips.via(url), { pool: { max: 1 } });
+      await using db = connect(trips.via(url), { pool: { max: 1 }, requireTenant: [] });
       const pool = new Pool(db);
       await db.query("select 'mine'");
       await pool.query("select tenant from doc");

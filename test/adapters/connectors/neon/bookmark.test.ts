@@ -343,10 +343,13 @@ describe.skipIf(whyNoCluster())("a new client's read with a bookmark", () => {
   test("has its token, its session's settings and those of the URL", async () => {
     const bookmark = await written("replayed");
     const tokens = new Set<string | null>();
-    const { url, fetch: counted } = at("copy");
-    await using db = open([at("main"), {
-      ...at("copy"),
-      url: `${String(url)}?options=-c%20app.region%3Deu`,
+    const { fetch: counted } = at("copy");
+    const inRegion = (one: ReturnType<typeof at>) => ({
+      ...one,
+      url: `${String(one.url)}?options=-c%20app.region%3Deu`,
+    });
+    await using db = open([inRegion(at("main")), {
+      ...inRegion(at("copy")),
       authToken: () => "ann",
       fetch(to, init) {
         const { Authorization: token = null, ...headers } = init.headers as Record<string, string>;

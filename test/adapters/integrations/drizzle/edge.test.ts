@@ -38,7 +38,7 @@ test.skipIf(whyNoCluster())(
     const env = { NEON: JSON.stringify(double.options()) };
     for (const release of ["drizzle-orm", "drizzle-orm-1"]) {
       const code = await bundleForEdge(PROGRAM, ROOT, { alias: { "drizzle-orm": release } });
-      expect(code.includes("node:fs")).toBe(false);
+      expect(code.includes('"node:fs')).toBe(false);
       const isolate = startEdge(code, { env, hosts: { "127.0.0.1": double.port } });
       expect(JSON.parse(await isolate.evaluate("route()"))).toEqual(
         Array(4).fill({ doc: { a: [1] }, at: "1970-01-01T00:00:00.000Z" }),

@@ -153,13 +153,14 @@ function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Progra
 function holdfastOn({ topology, url, replicaUrl, neon: proxy }: Servers): Holdfast {
   if (replicaUrl === undefined) {
     const connector = proxy === undefined ? postgres(url) : neon(proxy);
-    return createHoldfast({ endpoints: [{ id: "main", connector }] });
+    return createHoldfast({ endpoints: [{ id: "main", connector }], requireTenant: [] });
   }
   return createHoldfast({
     endpoints: [
       { id: "main", role: "primary", connector: postgres(url) },
       { id: "replica", role: "replica", connector: postgres(replicaUrl) },
     ],
+    requireTenant: [],
     ...topology === "hedged" ? HEDGING : { readPreference: "secondaryPreferred" },
   });
 }
