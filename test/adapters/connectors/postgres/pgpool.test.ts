@@ -139,7 +139,7 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
     });
 
     test("each kind of call has its session's role and settings", async () => {
-      await using db = connect(pgpool.url(), { requireTenant: "role" });
+      await using db = connect(pgpool.url(), { requireTenant: [] });
       const text = "select tenant from notes";
       for (const tenant of [TENANT, "Bob", TENANT, "Bob"]) {
         const options = { role: "member", settings: { "app.tenant": tenant } };

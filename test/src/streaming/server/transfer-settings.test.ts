@@ -28,7 +28,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a session's role and settings", (
 
   describe.each(WAYS)("%s", (way) => {
     test("apply only to the session's streams and COPY, wherever the rows are read", async () => {
-      await using db = servers.open(way, { pool: { max: 2 } });
+      await using db = servers.open(way, { pool: { max: 2 }, requireTenant: [] });
       const use = async (on: CopyTarget, id: number): Promise<void> => {
         expect(await new Response(copyTo(on, `copy (${READ}) to stdout`)).text()).toBe(textOf(id));
         expect(await collect(on.stream(READ, [], { rowMode: "array" }))).toEqual(rowsOf(id));
@@ -53,7 +53,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a session's role and settings", (
     });
 
     test("apply to pg-copy-streams, even when queued behind another session's COPY", async () => {
-      await using db = servers.open(way);
+      await using db = servers.open(way, { requireTenant: [] });
       const pool = new Pool(db);
       const client = await pool.connect();
       const use = async (id: number): Promise<void> => {
@@ -70,7 +70,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a session's role and settings", (
     });
 
     test("apply to queries in a source or listener, on a connection opened by another tenant", async () => {
-      await using db = servers.open(way, { pool: { max: 3 } });
+      await using db = servers.open(way, { pool: { max: 3 }, requireTenant: [] });
       const open = () => db.execute("select pg_sleep(0.05)");
       await db.withSession(() => Promise.all([open(), open(), open()]), sessionOf(1));
       const who = async () => (await db.query(`select ${WHO} as who`)).rows[0]?.["who"];
