@@ -42,7 +42,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "pg",
   ],
   "./postgres": ["node:buffer", "node:module", "node:timers"],
-  "./postgres-js": ["node:buffer", "postgres"],
+  "./postgres-js": ["node:buffer", "node:module", "postgres"],
 };
 
 describe("package entry points", () => {
@@ -50,7 +50,7 @@ describe("package entry points", () => {
     const { imports, text } = await bundleOf(name);
     expect(imports).toEqual(IMPORTS[name] ?? []);
     // Globals that a runtime without Node does not have.
-    if (!["./postgres", "./compat/postgres", "./pg"].includes(name)) {
+    if (!["./postgres", "./postgres-js", "./compat/postgres", "./pg"].includes(name)) {
       expect(await globalsOf(text, ["Buffer", "process", "require"])).toEqual([]);
     }
   });

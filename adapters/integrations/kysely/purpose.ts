@@ -7,6 +7,7 @@
  */
 
 import { ConnectionBuilder } from "kysely";
+import { lazy } from "../../../src/model/lazy.ts";
 
 /** `unknown`: the installed Kysely passes no options, as 0.28 does. */
 export type Purpose = "statement" | "connection" | "unknown";
@@ -16,7 +17,7 @@ export type Purpose = "statement" | "connection" | "unknown";
  * @param executed the options of the first `executeQuery`
  */
 export function purposeOf(acquired: object | undefined, executed: object | undefined): Purpose {
-  if (!marksConnections()) return "unknown";
+  if (!installed().marksConnections) return "unknown";
   return isMark(acquired) && acquired !== executed ? "connection" : "statement";
 }
 
@@ -25,7 +26,7 @@ function isMark(options: object | undefined): boolean {
 }
 
 /** Tries it on the installed Kysely, so that a release which changes this loses no `connection()`. */
-function marksConnections(): boolean {
+const installed = /* @__PURE__ */ lazy((): { readonly marksConnections: boolean } => {
   let isMarked = false;
   const provideConnection = (_consumer: unknown, options?: object): Promise<void> => {
     isMarked = isMark(options);
@@ -34,5 +35,5 @@ function marksConnections(): boolean {
   // Nothing else of the builder's properties is read before it has a connection.
   const builder = new ConnectionBuilder({ executor: { provideConnection } } as never);
   builder.execute(() => Promise.resolve()).catch(() => {});
-  return isMarked;
-}
+  return { marksConnections: isMarked };
+});
