@@ -174,6 +174,17 @@ export abstract class LeaseHolder {
     if (lease) this.pool.release(lease, !isTainted, this.clock.now());
   }
 
+  /** As `giveBack`, after a query of the client's own. Never rejects. */
+  protected async giveBackAfter(
+    query: (connection: Connection) => Promise<unknown>,
+    bound: Bound,
+  ): Promise<void> {
+    const { isTainted, pool } = this, lease = this.detach();
+    if (!lease) return;
+    const isFit = !isTainted && await succeeds(() => query(lease.connection), bound);
+    pool.release(lease, isFit, this.clock.now());
+  }
+
   /** Rolls back an open transaction, clears the session, and returns the connection to the pool; or closes it. Never rejects. */
   protected async reset(dialect: Dialect, bound: Bound, isOpen = false): Promise<void> {
     const { isTainted, needsReset, mayHaveSet } = this, read = this.#read;

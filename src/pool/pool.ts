@@ -43,6 +43,7 @@ import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
+import { FunctionCode } from "./session-reset/function-code.ts";
 import { SessionReadings } from "./session-reset/session-readings.ts";
 import type { PoolParts } from "./pool-parts.ts";
 
@@ -52,6 +53,8 @@ export class Pool implements PoolParts {
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
   readonly readings: SessionReadings = new SessionReadings();
+  /** Only that of the endpoint's own pool is used, so that requests share it. */
+  readonly functions: FunctionCode = new FunctionCode();
   readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
   readonly outsideRequest: PoolEnvironment["outsideRequest"];

@@ -10,6 +10,7 @@
  * @module
  */
 
+import { boundOf } from "../async/wait.ts";
 import { retryQuery } from "../call/query.ts";
 import {
   ClosedError,
@@ -23,6 +24,7 @@ import { isLocalError } from "../model/error.ts";
 import type { Result } from "../model/result.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import { inTrace } from "../observability/trace.ts";
+import { canReset } from "../pool/session-reset/with-commit.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { runsCode } from "../statement/classify.ts";
@@ -71,6 +73,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   readonly #deadlineAt: number;
   #movable: MovableTransaction | undefined;
   #isBeginSent = false;
+  /** The functions that it has called. */
+  #called: Set<string> | undefined;
   #progress = JUST_BEGUN;
 
   constructor(scope: SessionScope, call: TransactionCall, deadlineAt: number) {
@@ -117,9 +121,13 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     return "it belongs to a transaction";
   }
 
-  noteState({ classification }: Plan): void {
+  noteState({ classification, calls }: Plan): void {
     this.isTainted ||= classification.leavesState;
-    this.runsCode ||= runsCode(classification) && this.client.dialect === "postgres";
+    if (!runsCode(classification) || this.client.dialect !== "postgres") return;
+    const names = classification.queryType === "procedure" ? undefined : calls;
+    for (const name of names ?? []) (this.#called ??= new Set()).add(name);
+    this.runsCode ||= !names?.length ||
+      this.endpoint?.pool.functions.areHarmless(names, this.clock.now()) !== true;
   }
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */
@@ -295,7 +303,20 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   release(): void {
     if (this.state === "open") this.state = "over";
     endStatement(this.begin);
-    this.giveBack();
+    if (this.#called) this.#giveBackAfterLookup(this.#called);
+    else this.giveBack();
+  }
+
+  /** The caller does not wait for the code of its functions. */
+  #giveBackAfterLookup(called: ReadonlySet<string>): void {
+    const { endpoint, connection, scope } = this;
+    if (!endpoint || !connection?.usable || this.isTainted) return this.giveBack();
+    const { functions, readings } = endpoint.pool;
+    const isOfUse = !this.terms.isolate && canReset(connection, readings);
+    const names = isOfUse ? functions.noteCalls(called, this.clock.now()) : [];
+    if (names.length === 0) return this.giveBack();
+    const bound = boundOf(scope, this.client.settings.probe.timeoutMs);
+    scope.keep(this.giveBackAfter((own) => functions.lookUp(own, names), bound));
   }
 
   #remainingMs(): number {

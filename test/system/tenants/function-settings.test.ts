@@ -15,6 +15,7 @@ import { Pool } from "../../../adapters/integrations/pg/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { startDouble } from "../../neon/double.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { countRoundTrips } from "../workerd/round-trips.ts";
 import { startPooler, whyNoPooler } from "../../support/cluster/pooler.ts";
 
 const SCHEMA = `
@@ -210,6 +211,21 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("what a function sets", () => {
       expect((await other.query(PID)).rows).toEqual(rows);
     },
   );
+
+  test("a client goes on resetting only after the functions whose code may set something", async () => {
+    await using trips = await countRoundTrips(cluster.primary.port);
+    const lines = trips.record(), db = open(trips.via(cluster.primary.url()));
+    const { rows: found } = await db.query(STATE);
+    const resetsOf = async (text: string): Promise<number> => {
+      const count = () => lines.map(({ sent }) => sent).join().split("clears the session").length;
+      const before = count();
+      for (let round = 0; round < 5; round++) await TRANSACTIONS["db.transaction"](db, text);
+      expect((await db.query(STATE)).rows).toEqual(found);
+      return count() - before;
+    };
+    expect(await resetsOf("select public.tax()"), "until its code is read").toBe(2);
+    expect(await resetsOf("select sign_in(), tax()"), "a nested SET").toBe(5);
+  });
 
   test("a client replaces a session once if it had not read it, and keeps the write", async () => {
     const { url, other } = await behindPooler();

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SOURCES } from "../../../../src/pool/session-reset/function-code.ts";
 import { STILL_HOLDS } from "../../../shared/postgres/sql/session-effects.ts";
 
 /** Runs a query, and resolves to the server's texts. */
@@ -11,19 +12,6 @@ export type Ask = (
   text: string,
   values: readonly string[],
 ) => Promise<readonly (string | null)[][]>;
-
-/**
- * For each word of `$1`, the functions of that name, and those whose names their code has. 16384 is the first OID of a
- * function that is not built in. One with a body in standard SQL has its code only in its definition.
- */
-const SOURCES = `with recursive own (name, code) as (
-  select lower(proname), case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end
-  from pg_catalog.pg_proc where oid >= 16384
-), used (word, code) as (
-  select name, code from own where name = any(string_to_array($1, ','))
-  union select word, own.code from used, regexp_matches(lower(used.code), '([\\w$]+)"?\\s*\\(', 'g') called, own
-  where own.name = called[1]
-) select word, code from used`;
 
 /** The code that each of the words may run, as `[word, code]`. */
 export async function sourcesOf(ask: Ask, words: Iterable<string>): Promise<[string, string][]> {

@@ -4,13 +4,8 @@ import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Options, Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import { SessionState } from "../../../../adapters/integrations/compat/postgres/session-state.ts";
 import { findHoldfastError } from "../../../../mod.ts";
-import {
-  startCluster,
-  startPooler,
-  until,
-  whyNoCluster,
-  whyNoPooler,
-} from "../../../support/cluster/mod.ts";
+import { startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { startPooler, whyNoPooler } from "../../../support/cluster/pooler.ts";
 import { TestServer } from "./postgres-server.ts";
 import { failureOf } from "./statements.ts";
 

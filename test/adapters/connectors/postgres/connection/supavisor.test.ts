@@ -2,16 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect as connectTo, createServer, type Server } from "node:net";
-import {
-  afterAll,
-  beforeAll,
-  beforeEach,
-  describe,
-  expect,
-  onTestFinished,
-  test,
-  vi,
-} from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { connect, type PostgresOptions } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../../../support/cluster/pooler.ts";
@@ -187,8 +178,7 @@ describe.skipIf(whyNoCluster())("the settings of a login", () => {
           refusalOf(Object.keys(connection).join()),
         );
       }
-      const double = await startDouble(pooler.port);
-      onTestFinished(() => double.close());
+      await using double = await startDouble(pooler.port);
       const transact = async (setting: string): Promise<unknown> => {
         const address = new URL(double.options().url);
         address.searchParams.set("options", `-c ${setting}`);
