@@ -7,22 +7,9 @@
 
 import type { RawRow } from "../../model/result.ts";
 import type { Connection } from "../../ports/connector.ts";
-import { effectsByKeywords } from "../../statement/session/code.ts";
+import { effectsByKeywords, SOURCES } from "../../statement/session/code.ts";
 import { send } from "../send.ts";
 import { own } from "./steps.ts";
-
-/**
- * For each word of `$1`, the functions of that name, and those whose names their code has. 16384 is the first OID of a
- * function that is not built in. One with a body in standard SQL has its code only in its definition.
- */
-export const SOURCES = `with recursive own (name, code) as (
-  select lower(proname), case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end
-  from pg_catalog.pg_proc where oid >= 16384
-), used (word, code) as (
-  select name, code from own where name = any(string_to_array($1, ','))
-  union select word, own.code from used, regexp_matches(lower(used.code), '([\\w$]+)"?\\s*\\(', 'g') called, own
-  where own.name = called[1]
-) select word, code from used`;
 
 /** After this time a function's code is read again, because a migration may have changed it (our choice). */
 const RENEW_MS = 30_000;

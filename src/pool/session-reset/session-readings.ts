@@ -1,9 +1,10 @@
 /**
  * Reads the role and the settings of a pooler's server session before a caller uses it, so that its reset can restore them.
  *
- * In transaction mode a reset that does not go with the commit (`with-commit.ts`) may reach another session. So a reading names its backend process, and counts until a reset
- * has reached that process. A caller who gets the session before then takes over that reading, because its own may show
- * what the earlier caller has left. Callers in other processes notice that by the session's hash (`baseline.ts`).
+ * In transaction mode a reset that does not go with the commit (`with-commit.ts`) may reach another session. So a reading
+ * names its backend process, and counts until a reset has reached that process. A caller who gets the session before then
+ * takes over that reading, because its own may show what the earlier caller has left. Callers in other processes notice that
+ * by the session's hash (`baseline.ts`).
  *
  * @module
  */

@@ -24,6 +24,20 @@ export interface StateEffects {
 
 export const NO_EFFECTS: StateEffects = { sets: false, holds: false };
 
+/**
+ * Selects the code to search: for each word of `$1`, the functions of that name, and those whose names their code has.
+ * 16384 is the first OID of a function that is not built in. One with a body in standard SQL has its code only in its
+ * definition.
+ */
+export const SOURCES = `with recursive own (name, code) as (
+  select lower(proname), case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end
+  from pg_catalog.pg_proc where oid >= 16384
+), used (word, code) as (
+  select name, code from own where name = any(string_to_array($1, ','))
+  union select word, own.code from used, regexp_matches(lower(used.code), '([\\w$]+)"?\\s*\\(', 'g') called, own
+  where own.name = called[1]
+) select word, code from used`;
+
 /** A statement may also start inside a block or a string. A `set_config()` for the transaction does not count. */
 const SETS =
   /(?:^|[;'$]|\b(?:begin|then|else|loop)\b)\s*(?:set\s+(?!\s|(?:local|constraints|transaction)\b)|load\s+'|reset\s|discard\s+all)|\bset_config"?\s*\((?![^()]*(?:\([^()]*\)[^()]*)*,\s*true\s*\))|\b(?:set_user|update\s+\S*pg_settings)\b/i;

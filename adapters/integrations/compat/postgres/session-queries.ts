@@ -4,7 +4,7 @@
  * @module
  */
 
-import { SOURCES } from "../../../../src/pool/session-reset/function-code.ts";
+import { SOURCES } from "../../../../src/statement/session/code.ts";
 import { STILL_HOLDS } from "../../../shared/postgres/sql/session-effects.ts";
 
 /** Runs a query, and resolves to the server's texts. */
