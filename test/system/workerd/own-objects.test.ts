@@ -124,21 +124,24 @@ describe.skipIf(missing)(`in a Durable Object ${missing ?? ""}`, () => {
         await cluster.primary.query("truncate seats, endings");
         await using proxy = await startProxy(cluster.primary.port);
         const options = { execution: { retry: { type: "fixed", maxAttempts: 1, intervalMs: 0 } } };
+        const progress = { isOver: false };
         const ran = run("endedInPause", {
           ...order,
           options,
           urls: [proxy.via(cluster.primary.url())],
-        });
-        const isAsked = async () => (await cluster.primary.query("select from endings")).length > 0;
+        }).finally(() => progress.isOver = true);
+        const isAsked = async () =>
+          progress.isOver || (await cluster.primary.query("select from endings")).length > 0;
         const ending = async (): Promise<void> => {
           for (let call = 0; call < 5; call++) {
             await until(isAsked, { what: "idle connections" });
+            if (progress.isOver) return;
             await end(proxy);
             await cluster.primary.query("delete from endings");
           }
         };
-        const expected = { written: [1, 1, 1, 1, 1], failed: 0 };
-        await Promise.all([expect(ran).resolves.toEqual(expected), ending()]);
+        const [outcome] = await Promise.all([ran, ending()]);
+        expect(outcome).toEqual({ written: [1, 1, 1, 1, 1], failed: 0 });
         expect(await cluster.primary.query("select from seats")).toHaveLength(5);
       },
     );
