@@ -67,7 +67,7 @@ export class Transaction {
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const own = driverOptions(checkedOptions(options, STATEMENT_KEYS));
     return this.#open.run<R>(
-      { text: call.text, params: call.params, options: own },
+      { ...call, options: own },
       this.#savepoint,
     );
   }

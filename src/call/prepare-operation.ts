@@ -24,6 +24,7 @@ import type { HedgeStrategy } from "./rules/hedge.ts";
 import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
+import type { SqlFragment } from "../statement/tag/fragment.ts";
 import type {
   Batch,
   CallClient,
@@ -106,6 +107,8 @@ export type InsideCall =
   & {
     /** holdfast's own read of the catalog, in the caller's transaction. */
     readonly isLookup?: boolean;
+    /** The source of `text` and `params`, if the `sql` tag made them. */
+    readonly fragment?: SqlFragment | undefined;
   };
 
 /** Throws a `ClosedError`, `AbortedError`, `UsageError` or `ParameterError`; nothing was sent then. */

@@ -7,6 +7,7 @@
 
 import { wait } from "../async/wait.ts";
 import { AbortedError } from "../errors.ts";
+import { renderForDigest } from "../statement/tag/fragment.ts";
 import { runTransaction } from "../transactions/retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "../transactions/transaction.ts";
 import { NO_STATEMENT, type Opening, withStatement } from "./rules/first-statement.ts";
@@ -26,8 +27,9 @@ export function watchOpening(open: OpenTransaction, answer?: () => Promise<never
   const run = { opening: NO_STATEMENT };
   open.intercept = (call) => {
     if (!run.opening.isComplete && call.isLookup !== true) {
-      const { text } = open.connection.planOf(call).placeholders;
-      run.opening = withStatement(run.opening, { text, params: call.params }, open.client.dialect);
+      const given = call.fragment ? renderForDigest(call.fragment, open.client) : call;
+      const { text } = open.connection.planOf(given.text === call.text ? call : given).placeholders;
+      run.opening = withStatement(run.opening, { text, params: given.params }, open.client.dialect);
     }
     return run.opening.isComplete ? answer?.() : undefined;
   };

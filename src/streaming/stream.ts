@@ -46,11 +46,12 @@ export function stream<R>(
   given: StreamOptions = {},
 ): AsyncIterableIterator<R> {
   const { client } = host.owner;
-  const { text, params: values } = readSql(host.sender, statement, params);
+  const { text, params: values, fragment } = readSql(host.sender, statement, params);
   const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const call = {
     text,
     params: [...values],
+    fragment,
     options: driverOptions({ ...options, limit: host.limit, values: given.values }),
   };
   const plan = planFor(client.plans, text, client.dialect);

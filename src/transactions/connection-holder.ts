@@ -139,7 +139,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
     statement: QueuedStatement,
     timeoutMs: number,
     next?: InsideCall,
-  ): Call & Record<Exclude<keyof InsideCall, "isLookup">, unknown> {
+  ): Call & Record<Exclude<keyof InsideCall, "isLookup" | "fragment">, unknown> {
     const { terms } = this, { call } = statement;
     const { signal, settings, native, isSecondCopy } = next ?? call;
     return {

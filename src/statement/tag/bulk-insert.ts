@@ -14,7 +14,13 @@ import { hasMethod } from "../../model/values/parameter-rule.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord } from "../span.ts";
 import { EMPTY, identifier, join, raw } from "./compose.ts";
-import { isSqlFragment, MAX_PARAMS, type SqlFragment, template as sql } from "./fragment.ts";
+import {
+  isSqlFragment,
+  MAX_PARAMS,
+  render,
+  type SqlFragment,
+  template as sql,
+} from "./fragment.ts";
 
 interface Column {
   readonly name: SqlFragment;
@@ -54,7 +60,7 @@ export function bulkInsert(
     const column = { name, typedNull: sql`(null::${table}).${name}`, values: filled };
     const expression = filled.find(isSqlFragment);
     if (expression === undefined) packed.push(column);
-    else if (!own.every((value) => isSame(value, expression))) {
+    else if (!own.every(isSameAs(expression))) {
       return refuse(
         `the same fragment for ${JSON.stringify(key)} in every row, or in none`,
       );
@@ -108,13 +114,15 @@ function tableOf(text: string): SqlFragment | undefined {
   return raw(name.map(quoted).join(""));
 }
 
-function isSame(one: unknown, other: unknown): boolean {
-  if (Object.is(one, other)) return true;
-  return isSqlFragment(one) && isSqlFragment(other) && one.kind === other.kind &&
-    one.parts.length === other.parts.length &&
-    one.parts.every((part, at) =>
-      part === other.parts[at] && isSame(one.values[at], other.values[at])
-    );
+/** A test for whether a value is a fragment with the same text and the same parameters as this one. */
+function isSameAs(expression: SqlFragment): (value: unknown) => boolean {
+  const { text, params } = render(expression, "postgres");
+  return (value) => {
+    if (value === expression) return true;
+    if (!isSqlFragment(value)) return false;
+    const other = render(value, "postgres");
+    return other.text === text && other.params.every((one, at) => Object.is(one, params[at]));
+  };
 }
 
 /** A row for each value. The sample is never evaluated: its parameter tells the connector the column's type. */

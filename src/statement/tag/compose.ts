@@ -5,7 +5,18 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { checkedText, fragment, isSqlFragment, nested, type SqlFragment } from "./fragment.ts";
+import { logicalSeparator } from "./conditions.ts";
+import {
+  checkedText,
+  Fragment,
+  fragment,
+  isSqlFragment,
+  nested,
+  render,
+  type RenderContext,
+  type SqlFragment,
+  withRewrite,
+} from "./fragment.ts";
 
 /** `sql.identifier` */
 export function identifier(...names: readonly string[]): SqlFragment {
@@ -20,8 +31,8 @@ export function identifier(...names: readonly string[]): SqlFragment {
 }
 
 /** `sql.join` */
-export function join(items: readonly unknown[], separator?: SqlFragment): SqlFragment {
-  separator = nested(separator);
+export function join(items: readonly unknown[], given?: SqlFragment): SqlFragment {
+  const separator = nested(given);
   if (items.length === 0) return EMPTY;
   if (separator !== undefined && !isSqlFragment(separator)) {
     throw new UsageError("The separator of sql.join is a fragment: write sql` and `");
@@ -30,7 +41,25 @@ export function join(items: readonly unknown[], separator?: SqlFragment): SqlFra
     return fragment(["", ...items.slice(1).map(() => ", "), ""], items);
   }
   const values = items.flatMap((item, at) => at === 0 ? [item] : [separator, item]);
-  return fragment(["", ...values.map(() => "")], values);
+  const joined = fragment(["", ...values.map(() => "")], values);
+  return withRewrite(joined, (context) => withBounds(joined, separator, context));
+}
+
+/** If the separator is a logical operator: the same text, which records where each item begins and ends. */
+function withBounds(
+  { values }: SqlFragment,
+  separator: SqlFragment,
+  { dialect, isForDigest, joins }: RenderContext,
+): SqlFragment | undefined {
+  if (isForDigest) return undefined;
+  const logical = logicalSeparator(render(separator, dialect).text, dialect);
+  if (logical === undefined) return undefined;
+  const bounds: number[] = [];
+  joins.push({ separator: logical, bounds });
+  const bound = withRewrite(EMPTY, ({ textBefore }) => void bounds.push(textBefore.length));
+  const all: unknown[] = [bound];
+  for (const value of values) all.push(value, bound);
+  return new Fragment("text", new Array<string>(all.length + 1).fill(""), all);
 }
 
 /** `sql.raw` */

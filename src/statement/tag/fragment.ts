@@ -9,7 +9,9 @@ import { FRAGMENT } from "../../model/values/parameter-rule.ts";
 import type { SessionSettings } from "../../model/session-settings.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
+import { partsOf } from "./backslashes.ts";
 import type { ColumnSettings } from "./column-case.ts";
+import { keepTogether, type LogicalJoin } from "./conditions.ts";
 import { quoteName } from "../../model/values/spelling.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
@@ -41,11 +43,15 @@ export interface RenderContext {
   readonly textBefore: string;
   /** With one parameter for each value it would have more than PostgreSQL takes. */
   readonly isOverLimit: boolean;
+  /** The text is not sent: it is for the digest of a transaction's first statement, and must stay as stored digests have it. */
+  readonly isForDigest: boolean;
+  /** Collects the joins with AND or OR, which get their parentheses when the whole text is known. */
+  readonly joins: LogicalJoin[];
 }
 
 /**
  * A fragment that may be sent in another form. Fingerprints of idempotency keys are made of `parts` and `values`, so those
- * must stay the same from release to release, while the other form may change.
+ * must stay the same from release to release, while the other form may change, unless it `isForDigest`.
  */
 export interface RewritableFragment extends SqlFragment {
   /** `undefined`: the fragment is rendered as it is. Throws to refuse the statement. */
@@ -97,7 +103,29 @@ export function template(
         "sql.identifier(), sql.insert(), sql.update() and sql.in()",
     );
   }
-  return fragment(strings.map(checkedText), values);
+  for (let at = 0; at < strings.length; at++) {
+    // A backslash makes the source longer than the text.
+    const text: unknown = strings[at];
+    if (typeof text !== "string" || text.length !== strings.raw?.[at]?.length) {
+      return templateWithBackslashes(strings, values);
+    }
+  }
+  return fragment(strings, values);
+}
+
+/** Its `parts` are the texts that JavaScript has made of the source, because fingerprints consist of those. */
+function templateWithBackslashes(
+  strings: TemplateStringsArray,
+  values: readonly unknown[],
+): SqlFragment {
+  const { cooked, sent } = partsOf(strings);
+  const whole = fragment(cooked, values);
+  if (sent === undefined) return whole;
+  return withRewrite(
+    whole,
+    ({ dialect, isForDigest }) =>
+      isForDigest ? undefined : new Fragment("text", sent(dialect), whole.values),
+  );
 }
 
 /** A template with a malformed escape such as `\u` has no text at all. */
@@ -127,7 +155,9 @@ export function withRewrite(
   { kind, parts, values }: SqlFragment,
   rewrite: NonNullable<RewritableFragment["rewrite"]>,
 ): RewritableFragment {
-  return Object.freeze(Object.assign(new Fragment(kind, parts, values), { rewrite }));
+  const rewritable: SqlFragment & { rewrite?: typeof rewrite } = new Fragment(kind, parts, values);
+  rewritable.rewrite = rewrite;
+  return Object.freeze(rewritable);
 }
 
 /** Node, Deno, Bun and workerd print what this method returns. */
@@ -187,11 +217,14 @@ interface FragmentCursor {
 export function render(
   whole: RewritableFragment,
   dialect: Dialect,
-  sender?: StatementOwner,
+  sender?: StatementOwner & { readonly isForDigest?: boolean },
   isOverLimit = false,
 ): { readonly text: string; readonly params: readonly unknown[] } {
   const params: unknown[] = [];
-  const first = whole.rewrite?.({ dialect, sender, textBefore: "", isOverLimit }) ?? whole;
+  const joins: LogicalJoin[] = [];
+  const isForDigest = sender?.isForDigest === true;
+  const first =
+    whole.rewrite?.({ dialect, sender, textBefore: "", isOverLimit, isForDigest, joins }) ?? whole;
   const open: FragmentCursor[] = [{ of: first, next: 0 }];
   let text = "";
   let isAfterNumber = false;
@@ -219,7 +252,14 @@ export function render(
         throw new UsageError(`SQL fragments nest deeper than ${MAX_DEPTH}`);
       }
       const inner: RewritableFragment = value;
-      const rewritten = inner.rewrite?.({ dialect, sender, textBefore: text, isOverLimit });
+      const rewritten = inner.rewrite?.({
+        dialect,
+        sender,
+        textBefore: text,
+        isOverLimit,
+        isForDigest,
+        joins,
+      });
       open.push({ of: rewritten ?? inner, next: 0 });
     } else {
       params.push(value);
@@ -233,7 +273,16 @@ export function render(
       }
     }
   }
-  return { text, params };
+  return { text: joins.length === 0 ? text : keepTogether(text, joins, dialect), params };
+}
+
+/** The text and the parameters of a statement that `client` has rendered, as the digest of a first statement has them. */
+export function renderForDigest(
+  whole: SqlFragment,
+  client: StatementOwner["client"],
+): ReturnType<typeof render> {
+  const sender = { client, settings: undefined, withoutTenant: false, connection: undefined };
+  return render(whole, client.dialect, { ...sender, isForDigest: true });
 }
 
 /** The deepest nesting. It is enough for any list that is built in a loop. */

@@ -13,6 +13,7 @@ import {
   Fragment,
   isSqlFragment,
   type RenderContext,
+  type RewritableFragment,
   type SqlFragment,
   type StatementOwner,
 } from "./fragment.ts";
@@ -20,17 +21,25 @@ import {
 /** A fragment that knows where it was made. */
 export class OwnedFragment extends Fragment {
   readonly #owner: StatementOwner;
+  readonly #rewrite: RewritableFragment["rewrite"];
 
-  constructor({ kind, parts, values }: SqlFragment, owner: StatementOwner) {
+  constructor({ kind, parts, values, rewrite }: RewritableFragment, owner: StatementOwner) {
     super(kind, parts, values);
     this.#owner = owner;
+    this.#rewrite = rewrite;
   }
 
   /** Throws a `UsageError` if it may not be a part of the statement that is being rendered. */
-  rewrite({ sender, textBefore }: RenderContext): undefined {
-    if (sender === undefined) return;
-    const difference = this.differenceFrom(sender);
-    if (difference === undefined) return;
+  rewrite(context: RenderContext): SqlFragment | undefined {
+    const { sender, textBefore, isForDigest } = context;
+    if (sender !== undefined && !isForDigest) {
+      const difference = this.differenceFrom(sender);
+      if (difference !== undefined) this.#check(sender, textBefore, difference);
+    }
+    return this.#rewrite?.(context);
+  }
+
+  #check(sender: StatementOwner, textBefore: string, difference: string): void {
     // A condition or a list of columns cannot run alone, so it was meant for the statement around it.
     if (
       !losesTenant(this.#owner, sender) && !isStatement(uncheckedTokens(this, sender), textBefore)

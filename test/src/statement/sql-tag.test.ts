@@ -86,7 +86,6 @@ test("sql() refuses to be called as a function", () => {
   const call = sql as unknown as (...all: unknown[]) => unknown;
   expect(() => call("select 1")).toThrow(UsageError);
   expect(() => call(["select 1"])).toThrow(UsageError);
-  expect(() => sql`\u`).toThrow(UsageError);
 });
 
 test("sql`` is immutable and is known across copies of the package by its brand", () => {

@@ -110,7 +110,7 @@ export function templateOf(strings: readonly string[], values: readonly unknown[
   const parts = strings.map(checkedText), whole = fragment(parts, values);
   if (!values.some((value) => value instanceof Dynamic)) return whole;
   // Only the text of this template counts, with what is nested in it.
-  const expanded = withRewrite(whole, ({ textBefore: { length: start } }) =>
+  return withRewrite(whole, ({ textBefore: { length: start } }) =>
     fragment(
       parts,
       values.map((value) =>
@@ -122,8 +122,6 @@ export function templateOf(strings: readonly string[], values: readonly unknown[
           : value
       ),
     ));
-  // The statement of a holdfast client takes over the parts of its fragment, and not its `rewrite`.
-  return list([expanded]);
 }
 
 function lastKeyword(text: string): string | undefined {
