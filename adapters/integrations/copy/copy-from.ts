@@ -16,7 +16,7 @@ import { CopyIn } from "./copy-in.ts";
 import { withoutData } from "./redact.ts";
 import { type CopyTable, RowEncoder } from "./rows.ts";
 import { type CopyDestination, type CopySource, SourceReader } from "./source.ts";
-import { planOfCopy } from "./statement.ts";
+import { formatOf, planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
 
 /** The options of {@link copyFrom}. Inside a transaction, the transaction's timeout applies. */
@@ -24,7 +24,7 @@ export type CopyFromOptions = Omit<TransferOptions, "intent" | "readPreference">
 
 /**
  * Runs a `COPY … FROM STDIN` with data in the format that the statement names. Chunks need not end at row boundaries.
- * The COPY is retried only before any data is sent. The result's `rowsAffected` is the number of rows.
+ * A byte order mark at the start of the data is dropped. The COPY is retried only before any data is sent. The result's `rowsAffected` is the number of rows.
  *
  * @throws a `HoldfastError`. If its `executed` is `no`, as for every error before the commit, no row was stored. An
  *   error of the source becomes the `cause` of an `AbortedError`.
@@ -53,7 +53,8 @@ export async function copyFrom(
   const activity = activityOn(host, options);
   const source = new SourceReader(data, activity);
   const rows = typeof into === "string" || isSqlFragment(into) ? undefined : new RowEncoder(into);
-  const plan = planOfCopy(host, rows?.statement ?? into as Sql, "from stdin");
+  const { plan, fragment } = planOfCopy(host, rows?.statement ?? into as Sql, "from stdin");
+  if (rows === undefined) source.expectMark(formatOf(plan.text));
   let onReady: (to: CopyDestination) => void;
   // All attempts of the COPY can share this promise, because no retry happens after it has resolved.
   const ready = new Promise<CopyDestination>((resolve) => onReady = resolve);
@@ -64,7 +65,9 @@ export async function copyFrom(
       refused: withoutData,
     });
     const transfer = { kind: "copy", handler, progress: activity } as const;
-    return await run({ text: plan.text, params: [], transfer }).finally(() => handler.fail());
+    return await run({ text: plan.text, params: [], fragment, transfer }).finally(() =>
+      handler.fail()
+    );
   };
   activity.start();
   try {

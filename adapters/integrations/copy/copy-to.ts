@@ -11,6 +11,7 @@ import { BufferedIterator } from "../../../src/streaming/buffered-iterator.ts";
 import { isPlainRead, type RunInside } from "../../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../../src/streaming/options.ts";
 import { activityOn } from "../../../src/streaming/run-transfer.ts";
+import { IS_FROM_SERVER } from "./byte-order-mark.ts";
 import { CopyOut } from "./copy-out.ts";
 import { planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
@@ -38,11 +39,11 @@ export function copyTo(
   const host = hostOf(target);
   const options = readTransferOptions(given, host.kind);
   const activity = activityOn(host, options);
-  const plan = planOfCopy(host, statement, "to stdout");
+  const { plan, fragment } = planOfCopy(host, statement, "to stdout");
   const chunks = new BufferedIterator<CopyChunk>(activity, (sink) => {
     const work = async (run: RunInside): Promise<void> => {
       const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
-      await run({ text: plan.text, params: [], transfer });
+      await run({ text: plan.text, params: [], fragment, transfer });
       // In a transaction or on a reserved connection, stay busy until the last chunk is consumed. A concurrent
       // statement is then always refused, even if the data fits into the buffer. A COPY that may write also waits.
       if (host.kind !== "session" || !isPlainRead(plan, options)) await sink.drained();
@@ -52,7 +53,7 @@ export function copyTo(
   // No stack leads from `pull` to the reader of a web stream.
   const caller = new Error();
   let isCancelled = false;
-  return new ReadableStream<CopyChunk>({
+  const stream = new ReadableStream<CopyChunk>({
     async pull(controller) {
       const next = await chunks.next().catch((error: unknown) => {
         throw addFrames(error, caller);
@@ -66,4 +67,5 @@ export function copyTo(
       await chunks.return();
     },
   }, { highWaterMark: 0 });
+  return Object.defineProperty(stream, IS_FROM_SERVER, {});
 }

@@ -9,9 +9,11 @@ import { AbortedError, UsageError } from "../../../src/errors.ts";
 import { flawOf } from "../../../src/model/values/parameter-rule.ts";
 import type { Activity } from "../../../src/streaming/activity.ts";
 import type { TypeMap } from "../../shared/postgres/types/type-map.ts";
+import { HEAD_BYTES, IS_FROM_SERVER, withoutMark } from "./byte-order-mark.ts";
 import { type CopyIn, MAX_DATA_BYTES } from "./copy-in.ts";
 import { DataBuffer } from "./data-buffer.ts";
 import type { RowEncoder } from "./rows.ts";
+import type { DataFormat } from "./statement.ts";
 
 /** A Web stream, a Node stream, a generator or an array. */
 export type CopySource<T> = ReadableStream<T> | AsyncIterable<T> | Iterable<T>;
@@ -44,6 +46,8 @@ export class SourceReader {
   readonly #data = new DataBuffer();
   /** A high surrogate that ended the previous string, kept until its low surrogate arrives. */
   #pendingSurrogate = "";
+  /** The format of data that may begin with a byte order mark, until its first bytes are taken. */
+  #formatOfHead: DataFormat | undefined;
 
   /** Throws a `UsageError` if the source is not iterable or was read before. */
   constructor(given: unknown, activity: Activity) {
@@ -60,6 +64,11 @@ export class SourceReader {
     (source as { on?(event: string, listener: () => void): void }).on?.("error", () => {});
     this.#source = source as CopySource<unknown>;
     this.#activity = activity;
+  }
+
+  /** Says that the source is formatted data, as a file is, which may begin with a byte order mark. */
+  expectMark(format: DataFormat): void {
+    if (!(IS_FROM_SERVER in this.#source)) this.#formatOfHead = format;
   }
 
   /**
@@ -99,10 +108,12 @@ export class SourceReader {
         ) {
           data.addBytes(item);
         } else {
+          // With the first bytes of the chunk, the buffer holds a whole byte order mark.
+          data.addBytes(item.subarray(0, HEAD_BYTES));
           await (to ??= await ready).copy.write(this.#takeAll());
-          await to.copy.write(item);
+          await to.copy.write(item.subarray(HEAD_BYTES));
         }
-        if (data.size >= MAX_DATA_BYTES) await (to ??= await ready).copy.write(data.take());
+        if (data.size >= MAX_DATA_BYTES) await (to ??= await ready).copy.write(this.#take());
       }
       to ??= await ready;
       if (isOver()) return;
@@ -132,7 +143,13 @@ export class SourceReader {
 
   #takeAll(): Uint8Array {
     if (this.#pendingSurrogate !== "") throw new UsageError(NOT_UNICODE);
-    return this.#data.take();
+    return this.#take();
+  }
+
+  #take(): Uint8Array {
+    const bytes = this.#data.take(), format = this.#formatOfHead;
+    this.#formatOfHead = undefined;
+    return format ? withoutMark(bytes, format) : bytes;
   }
 }
 
