@@ -150,6 +150,7 @@ export type {
   RowsResult,
   ServerWarning,
 } from "./src/model/result.ts";
+export { ExactNumber } from "./src/model/values/exact-number.ts";
 export type { ServerView } from "./src/model/server-view.ts";
 export type { Instance, Instances } from "./src/ports/instances.ts";
 export type { Signer } from "./src/ports/signer.ts";

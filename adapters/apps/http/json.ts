@@ -4,7 +4,7 @@
  * @module
  */
 
-import { ExactNumber, sourceOf } from "../../shared/web/exact-json.ts";
+import { sourceOf } from "../../shared/web/exact-json.ts";
 import { hexOf } from "../../shared/web/hex.ts";
 
 /** Serializes a row, or any other object, as JSON. */
@@ -18,7 +18,7 @@ export function rowText(row: unknown): string {
 
 /**
  * The original text of the JSON documents in the row being serialized. They are output as the database sent them,
- * because parsing and serializing would round some numbers.
+ * because parsing and serializing would round long fractions.
  */
 const documents: string[] = [];
 
@@ -44,11 +44,11 @@ const placeholders = {
 function asJson(this: unknown, name: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (typeof value === "number" && !Number.isFinite(value)) return String(value);
-  if (Object.is(value, -0)) return placeholders.add("-0");
+  if (Object.is(value, -0)) return JSON.rawJSON("-0");
   // `toJSON` has already been applied to `value`.
   const original = (this as Readonly<Record<string, unknown>>)[name];
   if (typeof original !== "object" || original === null) return value;
-  const source = original instanceof ExactNumber ? original.text : sourceOf(original);
+  const source = sourceOf(original);
   if (source !== undefined) return placeholders.add(source);
   if (typeof value !== "object" || value === null) return value;
   // Bytes are replaced in their parent, because a Buffer's `toJSON` would make an array of eight times its size.

@@ -29,46 +29,39 @@ import { isHexText } from "../web/hex.ts";
 const FLOAT4 = 700;
 
 /** The format of a request without `raw`. */
-export const JSON_FORMAT: ValueFormat = /* @__PURE__ */ jsonFormat(true);
-
-/** The same without an `ExactNumber` in any row, which RPC would refuse. */
-export const CLONEABLE_JSON_FORMAT: ValueFormat = /* @__PURE__ */ jsonFormat(false);
-
-function jsonFormat(hasExactNumbers: boolean): ValueFormat {
-  return {
-    name: "json",
-    prepare: withUndeclaredBooleans,
-    encode(value, type) {
-      const element = ELEMENT_TYPES.get(type);
-      if (element === undefined) return inputText(value, type);
-      if (!Array.isArray(value)) return undefined;
-      if (isJson(element)) {
-        if (shapeOf(value) !== undefined) return undefined;
-        return writeArray(value.map((one) => one === null ? null : JSON.stringify(one)), String);
-      }
-      if (!value.flat(Infinity).some((one) => inputText(one, element))) return undefined;
-      return writeArray(value, (one) => inputText(one, element) ?? knownText(one));
-    },
-    correct(row, fields, textAt) {
-      // A connector's `transform.row` may return anything.
-      if (typeof row !== "object" || row === null) return row;
-      for (const [i, field] of fields.entries()) {
-        const key = Array.isArray(row) ? i : field.name, value: unknown = row[key];
-        if (!mayDiffer(value, field, hasExactNumbers)) continue;
-        // Of several columns with one name, a row has the last.
-        if (key !== i && fields.findLast(({ name }) => name === key) !== field) continue;
-        Reflect.set(
-          row,
-          key,
-          value instanceof UnreadValue
-            ? exactWhenRead(value, field)
-            : exactColumn(value, textAt(i), field),
-        );
-      }
-      return row;
-    },
-  };
-}
+export const JSON_FORMAT: ValueFormat = {
+  name: "json",
+  prepare: withUndeclaredBooleans,
+  encode(value, type) {
+    const element = ELEMENT_TYPES.get(type);
+    if (element === undefined) return inputText(value, type);
+    if (!Array.isArray(value)) return undefined;
+    if (isJson(element)) {
+      if (shapeOf(value) !== undefined) return undefined;
+      return writeArray(value.map((one) => one === null ? null : JSON.stringify(one)), String);
+    }
+    if (!value.flat(Infinity).some((one) => inputText(one, element))) return undefined;
+    return writeArray(value, (one) => inputText(one, element) ?? knownText(one));
+  },
+  correct(row, fields, textAt) {
+    // A connector's `transform.row` may return anything.
+    if (typeof row !== "object" || row === null) return row;
+    for (const [i, field] of fields.entries()) {
+      const key = Array.isArray(row) ? i : field.name, value: unknown = row[key];
+      if (!mayDiffer(value, field)) continue;
+      // Of several columns with one name, a row has the last.
+      if (key !== i && fields.findLast(({ name }) => name === key) !== field) continue;
+      Reflect.set(
+        row,
+        key,
+        value instanceof UnreadValue
+          ? exactWhenRead(value, field)
+          : exactColumn(value, textAt(i), field),
+      );
+    }
+    return row;
+  },
+};
 
 function inputText(value: unknown, type: number): string | undefined {
   if (type === BYTEA) return isHexText(value) ? value : undefined;
@@ -94,11 +87,9 @@ function withUndeclaredBooleans(text: string, params: readonly unknown[]): reado
   );
 }
 
-function mayDiffer(value: unknown, { type }: Field, hasExactNumbers: boolean): boolean {
+function mayDiffer(value: unknown, { type }: Field): boolean {
   const element = ELEMENT_TYPES.get(type);
-  const test = DATE_TYPES.includes(element ?? type)
-    ? isDate
-    : hasExactNumbers && isJson(element ?? type) && isNumber;
+  const test = DATE_TYPES.includes(element ?? type) ? isDate : isJson(element ?? type) && isNumber;
   return test &&
     (value instanceof UnreadValue || (element === undefined ? test(value) : holds(value, test)));
 }
@@ -134,7 +125,7 @@ function exactValue(value: unknown, text: unknown, type: number): unknown {
   }
   if (typeof text !== "string") return value;
   if (!isJson(type)) return isDate(value) ? exactDate(value, text, type) : value;
-  return value === Number(text) ? (parseExactly(`[${text}]`) as unknown[])[0] : value;
+  return value === Number(text) ? parseExactly(text) : value;
 }
 
 /**

@@ -8,6 +8,7 @@
  * @module
  */
 
+import { asExactNumber } from "../../../src/model/values/exact-number.ts";
 import {
   flawless,
   flawOf,
@@ -15,7 +16,6 @@ import {
   jsonOf,
   kindOf,
 } from "../../../src/model/values/parameter-rule.ts";
-import { ExactNumber } from "../web/exact-json.ts";
 import { clientFailure } from "../postgres/protocol/failure.ts";
 import { isDate } from "../postgres/types/is-date.ts";
 import { hexOf } from "../web/hex.ts";
@@ -75,19 +75,20 @@ function scalarLiteral(value: unknown, parameterNumber: number): string {
 }
 
 function objectLiteral(value: object, parameterNumber: number): string {
-  if (value instanceof ExactNumber) return value.text;
   // MySQL would read the text of a boxed `NaN` as 0.
   if (value instanceof Number) return `'${literalOf(Number(value), parameterNumber)}'`;
   if (isDate(value)) return `'${formatDate(value, parameterNumber)}'`;
   if (value instanceof ArrayBuffer) return hexLiteral(new Uint8Array(value));
   if (ArrayBuffer.isView(value)) return hexLiteral(value);
+  const exact = asExactNumber(value);
+  if (exact !== undefined) return exact.text;
   try {
     return stringLiteral(flawless(textOf(value)));
   } catch {
     // The error is dropped, because that of a circular reference or of a `toJSON` may quote the value.
     throw invalidParameter(
       parameterNumber,
-      "an object that JSON cannot hold: convert each Map, Set, Blob, promise or bigint in it",
+      "an object that JSON cannot hold: convert each Map, Set, Blob or promise in it",
     );
   }
 }

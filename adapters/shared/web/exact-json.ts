@@ -5,50 +5,7 @@
  * @module
  */
 
-import { randomUuid } from "../runtimes/prerender.ts";
-
-/**
- * Marks an `ExactNumber` for the code in `src/`, which cannot import the class. That code fingerprints a call's
- * parameters to detect an idempotency key that is reused with different values.
- */
-const EXACT: symbol = Symbol.for("holdfast.exactNumber");
-
-/** A JSON number that a double cannot represent, kept as text. Connectors send the text as the parameter value. */
-export class ExactNumber {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-    Object.defineProperty(this, EXACT, { value: true });
-  }
-
-  toString(): string {
-    return this.text;
-  }
-
-  /** Serialises as a JSON number if the runtime has `JSON.rawJSON`, and otherwise (Node 20) as a string. */
-  toJSON(): unknown {
-    return rawJson()?.(this.text) ?? this.text;
-  }
-}
-
-/** A function, because a bundler keeps a property that is read at the top level. */
-function rawJson(): ((text: string) => unknown) | undefined {
-  return (JSON as { readonly rawJSON?: (text: string) => unknown }).rawJSON;
-}
-
-/** Whether a parameter has an `ExactNumber` inside a JSON object, and the runtime lacks `JSON.rawJSON` to write it. */
-export function isUnwritable(value: unknown): boolean {
-  if (rawJson() !== undefined || typeof value !== "object" || value === null) return false;
-  // An array may become a PostgreSQL array, whose elements are sent as text and need no `JSON.rawJSON`.
-  const isDocument = !Array.isArray(value) && !(value instanceof ExactNumber);
-  return isDocument ? holdsExact(value) : Object.values(value).some(isUnwritable);
-}
-
-function holdsExact(value: unknown): boolean {
-  if (value instanceof ExactNumber) return true;
-  return typeof value === "object" && value !== null && Object.values(value).some(holdsExact);
-}
+import { ExactNumber } from "../../../src/model/values/exact-number.ts";
 
 /**
  * A fast test for numbers that may lose precision: 16 digits or a three-digit exponent, after a character that can
@@ -56,8 +13,11 @@ function holdsExact(value: unknown): boolean {
  */
 const MAY_LOSE_PRECISION = /[[,:\s]-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/;
 
-/** Matches the strings and numbers of valid JSON. Strings are matched so that digits inside them are skipped. */
-const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/**
+ * The escapes, the quotes, and the numbers from `1e400` on in length. A pattern for a whole string fails at some
+ * millions of escapes, on Bun without an error.
+ */
+const TOKENS = /\\.|"|-?\d[\d.eE+-]{4,}/g;
 
 /** Like `JSON.parse`, but returns `undefined` for a text that is not JSON. */
 export function parseJson(text: string): unknown {
@@ -68,53 +28,100 @@ export function parseJson(text: string): unknown {
   }
 }
 
-let mark: string | undefined;
-
-/** Like `JSON.parse`, but returns an `ExactNumber` for each number in an object or array that would be rounded. */
+/** Parses a request body. Every number that a double would change is an `ExactNumber`. */
 export function parseExactly(text: string): unknown {
   const value: unknown = JSON.parse(text);
-  if (!MAY_LOSE_PRECISION.test(text)) return value;
-  // Turn each number that would be rounded into a string with a prefix, and parse again. The prefix is random so that
-  // no input string starts with it, and is created lazily because Workers forbid random values at module level.
-  const prefix = mark ??= randomUuid();
-  let isChanged = false;
-  const marked = text.replace(TOKENS, (token) => {
-    if (token.startsWith('"') || roundTrips(token)) return token;
-    isChanged = true;
-    return `"${prefix}${token}"`;
-  });
-  if (!isChanged) return value;
-  return JSON.parse(
-    marked,
-    (_, one: unknown) =>
-      typeof one === "string" && one.startsWith(prefix)
-        ? new ExactNumber(stripZeroFraction(one.slice(prefix.length)))
-        : one,
-  ) as unknown;
+  const mayDiffer = typeof value === "number" || MAY_LOSE_PRECISION.test(text);
+  return mayDiffer ? withExactNumbers(value, text, () => true) : value;
 }
 
 const sources = new WeakMap<object, string>();
 
 /**
- * Parses the value of a JSON column and rounds its numbers, as other drivers do. If precision may have been lost, the
- * source text is kept for {@link sourceOf}, so that the document can be serialised exactly.
+ * Parses the value of a JSON column. An integer that a double would change is an `ExactNumber`. A fraction is rounded,
+ * because programs calculate with it.
  */
 export function parseDocument(text: string): unknown {
   const value: unknown = JSON.parse(text);
-  if (typeof value === "object") {
-    if (value !== null && MAY_LOSE_PRECISION.test(text)) sources.set(value, text);
-    return value;
+  if (typeof value === "object" && value !== null) {
+    if (!MAY_LOSE_PRECISION.test(text)) return value;
+    sources.set(value, text);
   }
-  // A top-level 64-bit integer that would be rounded is returned as a string, like the value of a bigint column.
-  return typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d{16,20}$/.test(text) &&
-      !roundTrips(text)
-    ? text
-    : value;
+  return holdsLargeNumber(value, 0) ? withExactNumbers(value, text, isInteger) : value;
 }
 
-/** Returns the source text of a document from `parseDocument`, if parsing may have rounded one of its numbers. */
+/** The text of an object or array from `parseDocument`, if it may have long numbers. The text has the digits of fractions too. */
 export function sourceOf(document: object): string | undefined {
   return sources.get(document);
+}
+
+/**
+ * Replaces, in the `value` of `text`, the numbers that have changed and that `isKept` accepts. It parses the text again
+ * with those in quotes. A reviver would get their digits too, but takes twice as long.
+ */
+function withExactNumbers(
+  value: unknown,
+  text: string,
+  isKept: (token: string) => boolean,
+): unknown {
+  let isInString = false;
+  const quoted = text.replace(TOKENS, (token) => {
+    if (token === '"') isInString = !isInString;
+    else if (!isInString && !roundTrips(token) && isKept(token)) return `"${token}"`;
+    return token;
+  });
+  if (quoted.length === text.length) return value;
+  const root: Holder = { value };
+  // Iterative, because `JSON.parse` takes any depth.
+  const pairs: [Holder, Holder][] = [[root, { value: JSON.parse(quoted) }]];
+  for (const [holder, ofQuoted] of pairs) {
+    for (const key of Object.keys(holder)) {
+      const one = holder[key], other = ofQuoted[key];
+      if (typeof one === "object" && one !== null) pairs.push([one as Holder, other as Holder]);
+      else if (typeof one === "number" && typeof other === "string") {
+        holder[key] = new ExactNumber(stripZeroFraction(other));
+      }
+    }
+  }
+  return root["value"];
+}
+
+/** An object or an array of a document. */
+type Holder = Record<string, unknown>;
+
+/** A deeper document counts as one with a large number, which only costs time (our choice). */
+const MAX_SEARCH_DEPTH = 100;
+
+/** Whether a value has a number beyond the safe integers. This is faster than a search of its text. */
+function holdsLargeNumber(value: unknown, depth: number): boolean {
+  if (typeof value === "number") return Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  if (typeof value !== "object" || value === null) return false;
+  if (depth > MAX_SEARCH_DEPTH) return true;
+  if (Array.isArray(value)) {
+    if (typeof value.at(0) === "number" && areSmallNumbers(value)) return false;
+    for (let i = 0; i < value.length; i++) {
+      if (typeof value[i] !== "string" && holdsLargeNumber(value[i], depth + 1)) return true;
+    }
+    return false;
+  }
+  for (const key in value) {
+    const one: unknown = value[key as keyof object];
+    if (typeof one !== "string" && holdsLargeNumber(one, depth + 1)) return true;
+  }
+  return false;
+}
+
+/** A loop of its own, in which the engine need not allocate each double of a vector. */
+function areSmallNumbers(items: readonly unknown[]): boolean {
+  for (let i = 0; i < items.length; i++) {
+    const one = items[i];
+    if (typeof one !== "number" || Math.abs(one) > Number.MAX_SAFE_INTEGER) return false;
+  }
+  return true;
+}
+
+function isInteger(token: string): boolean {
+  return !/[.eE]/.test(token) || !normalize(token).includes("e-");
 }
 
 /** Whether a JSON number keeps its value when it is parsed to a double and printed again. */

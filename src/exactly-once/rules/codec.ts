@@ -7,6 +7,7 @@
 
 import { countOf, withCount } from "../../model/result.ts";
 import type { StoredRows } from "../../model/row-texts.ts";
+import { ExactNumber } from "../../model/values/exact-number.ts";
 import { hexOf } from "../../model/values/spelling.ts";
 import { hasDateTag } from "../../model/values/parameter-rule.ts";
 
@@ -34,7 +35,7 @@ export function encodeTexts(result: object, rows: StoredRows): string {
 /** Whether `decode` would give the value back with all its classes. Of a subclass of `Date` it makes a `Date`. */
 export function isPlain(value: unknown, depth = 0): boolean {
   if (typeof value === "function" || typeof value === "symbol" || depth > MAX_DEPTH) return false;
-  if (typeof value !== "object" || value === null || EXACT_NUMBER in value) return true;
+  if (typeof value !== "object" || value === null || value instanceof ExactNumber) return true;
   const prototypes = prototypesOf(value);
   if (isDate(value)) return prototypes === 2;
   if (value instanceof Uint8Array) return prototypes === ("readUInt8" in value ? 4 : 3);
@@ -47,9 +48,6 @@ function prototypesOf(value: object): number {
   const prototype = Object.getPrototypeOf(value) as object | null;
   return prototype === null ? 0 : 1 + prototypesOf(prototype);
 }
-
-/** Marks a number of a JSON column that no double holds (`adapters/shared/web/exact-json.ts`). */
-const EXACT_NUMBER: symbol = Symbol.for("holdfast.exactNumber");
 
 /** How the runtime makes objects whose types this code does not know. */
 export interface Makers {
@@ -93,8 +91,8 @@ function objectToJson(value: object, path: string, depth: number): Json {
     const count = countOf(value);
     return count === undefined ? items : tagged("rows", [items, count]);
   }
-  // The format has no tag for it.
-  if (EXACT_NUMBER in value) return toJson(Number(value), path, depth);
+  // Not a tag of its own, which a process of an earlier release would refuse.
+  if (value instanceof ExactNumber) return tagged("number", value.text);
   if (isDate(value)) return tagged("date", value.getTime());
   if (value instanceof Uint8Array) {
     // By a method that only a Buffer has: the class is not known here.
@@ -134,7 +132,7 @@ function fromTagged(tag: string, is: Json, makers: Makers): unknown {
   const text = typeof is === "string" ? is : "";
   switch (tag) {
     case "number":
-      return Number(is);
+      return /^(?:-0|NaN|-?Infinity)$/.test(text) ? Number(text) : new ExactNumber(text);
     case "bigint":
       return BigInt(text);
     case "undefined":

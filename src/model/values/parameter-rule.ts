@@ -6,6 +6,8 @@
  * @module
  */
 
+import { asExactNumber, ExactNumber } from "./exact-number.ts";
+
 /** Marks SQL fragments. Two copies of the package share it, and nothing parsed from JSON can have it. */
 export const FRAGMENT: symbol = Symbol.for("holdfast.sql");
 const DRIZZLE_CLASS = Symbol.for("drizzle:entityKind");
@@ -85,7 +87,7 @@ export function flawless<T>(value: T): T {
 
 /**
  * `JSON.stringify`, but it throws a `TypeError` where that empties a collection or another object that hides its content.
- * Numbers, dates and errors are written as `JSON.stringify` does, as by `pg` and postgres.js.
+ * Numbers, dates and errors are written as `JSON.stringify` does, as by `pg` and postgres.js. A bigint is a JSON number.
  */
 export function jsonOf(value: unknown): string {
   // A replacer makes `JSON.stringify` several times slower.
@@ -98,14 +100,16 @@ export function jsonOf(value: unknown): string {
 const MAX_PLAIN_DEPTH = 64;
 
 function isPlainData(value: unknown, depth: number): boolean {
-  if (typeof value !== "object") return typeof value !== "function" && typeof value !== "symbol";
+  if (typeof value !== "object") {
+    return typeof value !== "function" && typeof value !== "symbol" && typeof value !== "bigint";
+  }
   if (value === null) return true;
   if (depth > MAX_PLAIN_DEPTH) return false;
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth + 1)) return false;
     return true;
   }
-  if (classOf(value) !== Object) return kindOf(value) === "Date";
+  if (classOf(value) !== Object) return value instanceof ExactNumber || kindOf(value) === "Date";
   for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
   return !(FRAGMENT in value || Symbol.toStringTag in value);
 }
@@ -113,8 +117,11 @@ function isPlainData(value: unknown, depth: number): boolean {
 /** The replacer. `value` is the result of `toJSON`, if there is one. */
 function check(this: object, _key: string, value: unknown): unknown {
   if (typeof value === "function" && !Array.isArray(this)) return value;
+  if (typeof value === "bigint") return JSON.rawJSON(String(value));
   refuse(nonValueOf(value));
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  const copied = ArrayBuffer.isView(value) ? undefined : asExactNumber(value);
+  if (copied !== undefined) return copied.toJSON();
   if (hasMethod(value, "then")) refuse(PROMISE);
   if (hidesContent(value)) {
     const kind = kindOf(value).replace(/^Object$/, "instance of a class");

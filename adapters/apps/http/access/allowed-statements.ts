@@ -4,16 +4,12 @@
  * @module
  */
 
-import { isUnwritable } from "../../../shared/web/exact-json.ts";
 import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { HttpApi } from "../http-api.ts";
 import { Refusal } from "../refusal.ts";
 import type { Caller } from "./scope.ts";
 
-/**
- * Throws a `Refusal` if a statement is not allowed, has too many parameters, or has a JSON parameter with a number that
- * this runtime cannot serialize without rounding.
- */
+/** Throws a `Refusal` if a statement is not allowed, or has too many parameters. */
 export function refuseUnlisted(
   { options, limits }: HttpApi,
   caller: Caller,
@@ -23,12 +19,6 @@ export function refuseUnlisted(
   for (const { statement, params = [] } of statements) {
     if (params.length > limits.maxParams) {
       throw new Refusal("TOO_LARGE", `A statement may have at most ${limits.maxParams} parameters`);
-    }
-    if (params.some(isUnwritable)) {
-      const message =
-        "A parameter is a JSON document with a number that this runtime would round: " +
-        "send the document as text, or serve on Node 22 or later";
-      throw new Refusal("MALFORMED", message);
     }
     if (allowed === undefined) continue;
     const isAllowed = typeof allowed === "function"

@@ -6,8 +6,10 @@
  */
 
 import type { Row, ValueFormat } from "../../../../src/model/result.ts";
+import { replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import type { RunOptions } from "../../../../src/ports/connector.ts";
 import { asFailure, type PoolProxyClient } from "../../../../src/entries/create-pool-proxy.ts";
+import { plainCopyOf } from "./cloneable.ts";
 import {
   factsOf,
   type LivenessCallback,
@@ -16,7 +18,7 @@ import {
   type RpcOutcome,
   type StatementReply,
 } from "./rpc-messages.ts";
-import { CLONEABLE_JSON_FORMAT } from "../../../shared/api-format/json-format.ts";
+import { JSON_FORMAT } from "../../../shared/api-format/json-format.ts";
 import { TYPED_FORMAT } from "../../../shared/api-format/typed-format.ts";
 
 /**
@@ -27,7 +29,7 @@ import { TYPED_FORMAT } from "../../../shared/api-format/typed-format.ts";
 const WATCH_AFTER_MS = 500;
 
 const FORMATS: Readonly<Record<NonNullable<ValueFormat["name"]>, ValueFormat>> = {
-  json: CLONEABLE_JSON_FORMAT,
+  json: JSON_FORMAT,
   typed: TYPED_FORMAT,
 };
 
@@ -73,12 +75,13 @@ export function createCheckout(
   ): Promise<StatementReply> => {
     const timer = setTimeout(watchCaller, WATCH_AFTER_MS);
     const done = await outcomeOf(async () => {
-      const result = await client().run(text, params, {
+      const result = await client().run(text, replaceExactNumbers(params), {
         ...options,
         values: format && FORMATS[format],
       });
-      // RPC cannot clone a driver's own array and row classes.
-      return { ...result, rows: Array.from(result.rows, plain) };
+      // RPC cannot clone a driver's own array and row classes, nor an `ExactNumber`.
+      const rows = Array.from(result.rows, plain);
+      return { ...result, rows: replaceExactNumbers(rows, plainCopyOf) };
     });
     clearTimeout(timer);
     return { ...done, holds: poolClient?.holds ?? false, toldRole: poolClient?.toldRole };

@@ -6,8 +6,8 @@
  * @module
  */
 
+import { ExactNumber } from "../../../../src/model/values/exact-number.ts";
 import { nonValueOf } from "../../../../src/model/values/parameter-rule.ts";
-import { ExactNumber } from "../../../shared/web/exact-json.ts";
 
 /** Values nested deeper than this are refused, which also stops the recursion on circular values. */
 const MAX_DEPTH = 100;
@@ -37,8 +37,12 @@ function hasNoFunction(value: unknown, depth: number, checked: Set<object>): boo
  * rejects them. A `Uint8Array` over part of a buffer is copied because the runtime would send the whole buffer.
  */
 export function toCloneable(value: unknown): unknown {
-  if (value instanceof ExactNumber) return value.text;
   return copyOnce(value, new Map());
+}
+
+/** The form in which RPC carries the number. `replaceExactNumbers` gives it its class again. */
+export function plainCopyOf(number: ExactNumber): object {
+  return Object.fromEntries(Object.entries(number));
 }
 
 function copyOnce(value: unknown, copies: Map<object, unknown>): unknown {
@@ -54,6 +58,7 @@ function copyOnce(value: unknown, copies: Map<object, unknown>): unknown {
 
 function copyOf(value: object, copies: Map<object, unknown>): unknown {
   if (Array.isArray(value)) return value.map((one) => copyOnce(one, copies));
+  if (value instanceof ExactNumber) return plainCopyOf(value);
   const prototype: unknown = Object.getPrototypeOf(value);
   // A class instance is left unchanged: the runtime clones or rejects it.
   if (prototype !== null && prototype !== Object.prototype) return value;

@@ -8,6 +8,7 @@
 import type { Role } from "../../../../src/model/endpoint.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../../src/model/result.ts";
+import { replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import type {
   Connection,
   Inspection,
@@ -72,8 +73,10 @@ export class PooledConnection implements Connection {
       const returned = await this.#unlessClosed(this.#send(text, params, options));
       this.#role = returned.toldRole ?? this.#role;
       this.#inTransaction = returned.holds;
+      const answer = readOutcome(returned);
+      replaceExactNumbers(answer.rows);
       // The caller declares the row type, which cannot be checked at run time.
-      return readOutcome(returned) as Answer<R>;
+      return answer as Answer<R>;
     });
   }
 

@@ -6,7 +6,9 @@
 
 import { quietly } from "../../../../src/model/quietly.ts";
 import type { Row } from "../../../../src/model/result.ts";
+import { ExactNumber, replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
+import { sourceOf } from "../../web/exact-json.ts";
 import { setColumn } from "./set-column.ts";
 import { isJson } from "./type-oids.ts";
 
@@ -102,7 +104,19 @@ export function readTransform(
     refuse(".json", "one", WITHOUT_JSON);
   }
   // The cast is safe: the loop has checked that each value is a function or `undefined`.
-  return found as unknown as Transform;
+  const transform = found as unknown as Transform;
+  return transform.value
+    ? { ...transform, value: keepingExactNumbers(transform.value) }
+    : transform;
+}
+
+/** A function that copies a document, as that of `postgres.camel` does, makes a plain object of an `ExactNumber`. */
+function keepingExactNumbers(change: NonNullable<Transform["value"]>): Transform["value"] {
+  return (value, column) => {
+    const mayHoldOne = typeof value === "object" && value !== null && isJson(column.type) &&
+      (value instanceof ExactNumber || sourceOf(value) !== undefined);
+    return mayHoldOne ? replaceExactNumbers(change(value, column)) : change(value, column);
+  };
 }
 
 const WITHOUT_UNDEFINED =
@@ -126,7 +140,7 @@ export function caseOf(transform: Transform | undefined): string | undefined {
 }
 
 function withKeys(value: unknown, rename: (name: string) => string): unknown {
-  if (typeof value !== "object" || value === null) return value;
+  if (typeof value !== "object" || value === null || value instanceof ExactNumber) return value;
   if (Array.isArray(value)) return value.map((item) => withKeys(item, rename));
   const renamed: Row = {};
   for (const [key, item] of Object.entries(value)) {

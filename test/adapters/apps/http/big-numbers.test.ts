@@ -82,7 +82,7 @@ describe.skipIf(missing)(`big numbers ${missing ?? ""}`, () => {
       `update message set price = ${DECIMAL}, doc = '${DOCUMENT}' where id = ${BIG}`,
     );
     const select = `select id, price, doc, doc->'id' as alone from message where id = $1`;
-    const row = `{"id":"${BIG}","price":"${DECIMAL}","doc":${DOCUMENT},"alone":"${BIG}"}`;
+    const row = `{"id":"${BIG}","price":"${DECIMAL}","doc":${DOCUMENT},"alone":${BIG}}`;
     const query = `{"statement": "${select}", "params": [${BIG}]}`;
     for (let run = 0; run < 2; run++) {
       expect((await send("/query", query)).text).toContain(`"rows":[${row}]`);
@@ -93,6 +93,14 @@ describe.skipIf(missing)(`big numbers ${missing ?? ""}`, () => {
     }
     const { text } = await send("/sql", `{"query": "${select}", "params": [${BIG}]}`);
     expect(text).toContain(`"doc":${DOCUMENT},"alone":${BIG}`);
+  });
+
+  test("a response that is replayed for an idempotency key has its integers", async () => {
+    const body = `{"statement": "update message set doc = $1 where id = $2 returning doc",
+      "params": [{"id": ${BIG}}, ${BIG}], "idempotencyKey": "replayed"}`;
+    for (let run = 0; run < 2; run++) {
+      expect((await send("/execute", body)).text.replaceAll(" ", "")).toContain(`{"id":${BIG}}`);
+    }
   });
 
   test("a bigint parameter stays exact through the remote connector", async () => {

@@ -82,7 +82,7 @@ describe("a statement that cannot be escaped safely is rejected", () => {
     ["a function", "select ?", [(): string => "secret"]],
     ["a symbol", "select ?", [Symbol("secret")]],
     ["undefined", "select ?", [undefined]],
-    ["an object with a bigint in it", "select ?", [{ secret: 1n }]],
+    ["an object with a Set in it", "select ?", [{ secret: new Set([1]) }]],
   ])("%s", (_, text, params) => {
     let thrown: unknown;
     try {

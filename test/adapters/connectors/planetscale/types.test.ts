@@ -7,6 +7,7 @@ import * as v2 from "planetscale-database-2";
 import { describe, expect, test } from "vitest";
 import { castValue, planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { answerOf } from "../../../../adapters/connectors/planetscale/reply.ts";
+import { interpolate } from "../../../../adapters/shared/fetch/interpolate.ts";
 import { createHoldfast } from "../../../../mod.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
 import { whyNoMysql } from "./mysql.ts";
@@ -175,6 +176,19 @@ describe("decoding of results", () => {
   const row = (lengths: readonly string[], values: string): unknown => ({
     lengths,
     values: btoa(values),
+  });
+
+  test("a large integer in a JSON column is read, and written back as that number", () => {
+    const text = '{"id":18446744073709551615}';
+    const { rows: [read] } = answerOf({
+      fields: [{ name: "doc", type: "JSON", charset: 63 }],
+      rows: [row([String(text.length)], text)],
+    }, undefined);
+    const doc = read?.["doc"] as { id: unknown };
+    for (const copy of [doc, structuredClone(doc)]) {
+      expect(interpolate("select ?, ?", [copy, copy.id]))
+        .toBe(`select '${text}', 18446744073709551615`);
+    }
   });
 
   test("a JSON column, a column named __proto__ and a NULL without a type are decoded", () => {

@@ -221,7 +221,7 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
       const run = (value: unknown) =>
         connection.run("select $1::jsonb", [value], { prepare: true });
       for (let i = 0; i < 2; i++) {
-        for (const value of [{ n: 1n }, { n: 2n }]) {
+        for (const value of [{ n: new Set([1]) }, { n: new Set([2]) }]) {
           expect(await errorOf(run(value))).toMatchObject({
             origin: "client",
             connection: "usable",
@@ -230,7 +230,7 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
         expect((await run([1])).rows).toEqual([{ jsonb: [1] }]);
       }
       await connection.run("begin", [], { prepare: false });
-      await errorOf(run({ n: 1n }));
+      await errorOf(run({ n: new Set([1]) }));
       expect(connection.transactionState).toBe(version === 3 ? "open" : "failed");
       await connection.close();
     });

@@ -150,6 +150,22 @@ export const values: readonly ConnectorCase[] = [
       }
     })
   ),
+  withConnection(
+    "a large integer in JSON is read, and sent back as that number",
+    async ({ run }) => {
+      const id = "1234567890123456789";
+      const { rows: [row] } = await run(
+        `select '{"ids": [${id}]}'::jsonb as doc, '${id}'::json as id`,
+      );
+      same(String(row?.["id"]), id, "the integer");
+      const { rows } = await run(
+        "select $1::jsonb::text as doc, $2::jsonb::text as alone, $3::int8 as id",
+        [row?.["doc"], row?.["id"], row?.["id"]],
+      );
+      same(rows, [{ doc: `{"ids": [${id}]}`, alone: id, id }], "what was sent");
+    },
+    onlyFor("postgres", "the double's server reports JSON as text"),
+  ),
   withConnection("a column named __proto__ becomes an own property", async ({ run }) => {
     for (const [literal, value] of [["'x'", "x"], ["null", null]]) {
       for (let i = 0; i < 3; i++) {

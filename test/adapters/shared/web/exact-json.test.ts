@@ -3,11 +3,8 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { rowText } from "../../../../adapters/apps/http/json.ts";
-import {
-  ExactNumber,
-  parseDocument,
-  parseExactly,
-} from "../../../../adapters/shared/web/exact-json.ts";
+import { parseDocument, parseExactly } from "../../../../adapters/shared/web/exact-json.ts";
+import { ExactNumber } from "../../../../mod.ts";
 
 test.each([
   "9007199254740993",
@@ -84,9 +81,12 @@ describe("parsing takes linear time for", () => {
 describe("a JSON document from the database", () => {
   const text = '{"id": 9007199254740993, "a": [0.12345678901234567890]}';
 
-  test("is parsed like JSON.parse, and serialised with its original digits", () => {
+  test("has exact integers and rounded fractions, and the HTTP API writes the digits of both", () => {
     const doc = parseDocument(text);
-    expect(doc).toEqual(JSON.parse(text));
+    expect(doc).toStrictEqual({
+      id: new ExactNumber("9007199254740993"),
+      a: [0.12345678901234568],
+    });
     const other = parseDocument('{\n "b": 9007199254740993 }');
     const row = { doc, n: 1, deep: [other], small: parseDocument('{"a": 1}') };
     expect(rowText(row)).toBe(
@@ -95,10 +95,35 @@ describe("a JSON document from the database", () => {
     expect(rowText({ doc: { a: 1 } })).toBe('{"doc":{"a":1}}');
   });
 
-  test("that is a bare integer becomes a string if a double cannot represent it", () => {
-    expect(
-      ["9007199254740993", "9007199254740992", "7", "0.1234567890123456789"].map(parseDocument),
-    )
-      .toEqual(["9007199254740993", 9007199254740992, 7, 0.12345678901234568]);
+  test.each([
+    ["9007199254740993", new ExactNumber("9007199254740993")],
+    ["-9007199254740993.00", new ExactNumber("-9007199254740993")],
+    ["1.234567890123456789e18", new ExactNumber("1.234567890123456789e18")],
+    ["1e400", new ExactNumber("1e400")],
+    ["9007199254740992", 2 ** 53],
+    ["9007199254740993.5", 2 ** 53 + 2],
+    ["0.1234567890123456789", 0.12345678901234568],
+  ])("has %s as %o, alone and at any place", (token, value) => {
+    expect(parseDocument(` ${token} `)).toStrictEqual(value);
+    expect(parseDocument(`[0.5,${token}]`)).toStrictEqual([0.5, value]);
+    expect(parseDocument(`{"a":1,"a":{"b":${token}}}`)).toStrictEqual({ a: { b: value } });
+  });
+
+  test("has every number that JavaScript has written as that number", async () => {
+    await fc.assert(
+      fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (number) => {
+        const written = JSON.stringify([number]);
+        expect(parseDocument(written)).toStrictEqual(JSON.parse(written));
+      }),
+      { seed: 15, numRuns: 2_000 },
+    );
+  });
+
+  test("keeps its integer at any depth, and beside any number of escapes", () => {
+    const id = new ExactNumber("9007199254740993");
+    let deep = parseDocument(`${"[".repeat(50_000)}${id.text}${"]".repeat(50_000)}`);
+    while (Array.isArray(deep)) deep = deep[0];
+    expect(deep).toStrictEqual(id);
+    expect(parseDocument(`["${"\\n".repeat(10_000_000)}",${id.text}]`)).toContainEqual(id);
   });
 });

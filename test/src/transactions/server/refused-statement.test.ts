@@ -151,7 +151,6 @@ describe.skipIf(missing)("a refused statement", () => {
   test.each(Object.entries<unknown[]>({
     undefined: [undefined],
     "circular JSON": [circular],
-    "a bigint in JSON": [{ id: 1n }],
     "too many values": Array.from({ length: 65_540 }, () => "x"),
   }))("with %s, holdfast/pg and the ORMs commit what they commit over pg", async (_, values) => {
     await using db = place.open("direct");

@@ -2,6 +2,9 @@
  * Values in a few words, for the tables of `docs/reference/types.md`.
  */
 
+import { inspect } from "node:util";
+import { ExactNumber } from "../../../../../mod.ts";
+
 /** What kind of value it is. `parsed`: its text is JSON, and it is what that says. */
 export function kindOf(value: unknown, isJson = false): string {
   if (isJson) return "parsed JSON";
@@ -23,5 +26,6 @@ function bare(value: unknown): string {
   if (value instanceof Date) {
     return Number.isNaN(value.getTime()) ? "Invalid Date" : value.toISOString();
   }
+  if (value instanceof ExactNumber) return inspect(value);
   return typeof value === "number" ? String(value) : JSON.stringify(value);
 }

@@ -4,6 +4,7 @@ import postgresjs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type Row } from "../../../../../mod.ts";
+import { replaceExactNumbers } from "../../../../../src/model/values/exact-number.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
 import { complaintsAbout, EVERY_TYPE, expressionsOf, type TypeRow } from "./catalog.ts";
 import { OWN_TYPES, SAMPLES } from "./samples.ts";
@@ -75,7 +76,9 @@ describe.skipIf(missing)(`values returned by PostgreSQL ${missing ?? ""}`, () =>
     const text = `select ${columns.map((column, i) => `${column} as c${i}`).join(", ")}`;
     const [expected] = await sql.unsafe(text);
     for (const row of await byEachWay(text)) {
-      expect(row).toStrictEqual(Object.fromEntries(Object.entries(expected ?? {})));
+      expect(replaceExactNumbers(row, Number), "postgres.js rounds").toStrictEqual(
+        Object.fromEntries(Object.entries(expected ?? {})),
+      );
     }
   });
 

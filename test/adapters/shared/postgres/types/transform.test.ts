@@ -72,7 +72,7 @@ describe.skipIf(missing)(`on a real server ${missing ?? ""}`, () => {
         "Parameter 1 contains a promise",
       );
     }
-    await expect(rowsOf({}, "select $1::int, $2::jsonb", 1, { a: 1n })).rejects.toThrow(
+    await expect(rowsOf({}, "select $1::int, $2::jsonb", 1, { a: new Set([1]) })).rejects.toThrow(
       "Parameter 2 cannot be written",
     );
   });

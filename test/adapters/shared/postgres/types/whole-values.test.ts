@@ -334,8 +334,9 @@ describe.skipIf(whyNoCluster())("values", () => {
     });
 
     test("an array that JSON cannot hold is refused for a JSON column, and sent for an array", async () => {
-      await expect(STORES.query(db, "json", [1n])).rejects.toMatchObject({ executed: "no" });
-      expect(await STORES.query(db, "scores", [1n])).toBe("{1}");
+      const list = [{ toString: () => "1", toJSON: expect.unreachable }];
+      await expect(STORES.query(db, "json", list)).rejects.toMatchObject({ executed: "no" });
+      expect(await STORES.query(db, "scores", list)).toBe("{1}");
     });
 
     if (!knowsTypes) return;
