@@ -44,7 +44,7 @@ const placeholders = {
 function asJson(this: unknown, name: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (typeof value === "number" && !Number.isFinite(value)) return String(value);
-  if (Object.is(value, -0)) return JSON.rawJSON("-0");
+  if (Object.is(value, -0)) return placeholders.add("-0");
   // `toJSON` has already been applied to `value`.
   const original = (this as Readonly<Record<string, unknown>>)[name];
   if (typeof original !== "object" || original === null) return value;

@@ -41,7 +41,8 @@ export class ExactNumber {
 
   /** Makes `JSON.stringify` write the digits as a number. */
   toJSON(): unknown {
-    return JSON.rawJSON(this.text);
+    // Deno's declarations lack it.
+    return (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(this.text);
   }
 
   /** The text of a parameter, also for `pg`. */

@@ -117,7 +117,7 @@ function isPlainData(value: unknown, depth: number): boolean {
 /** The replacer. `value` is the result of `toJSON`, if there is one. */
 function check(this: object, _key: string, value: unknown): unknown {
   if (typeof value === "function" && !Array.isArray(this)) return value;
-  if (typeof value === "bigint") return JSON.rawJSON(String(value));
+  if (typeof value === "bigint") return new ExactNumber(String(value)).toJSON();
   refuse(nonValueOf(value));
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   const copied = ArrayBuffer.isView(value) ? undefined : asExactNumber(value);
