@@ -106,10 +106,12 @@ describe.skipIf(whyNoCluster())("large integers in JSON", () => {
       for (const text of [digits, `[${digits}]`, `{"a":${digits}}`, large]) {
         // The second run of a statement may use other readers.
         for (const type of ["json", "jsonb", "doc", "json", "jsonb", "doc"]) {
-          expect(JSON.stringify(await read(`'${text}'::${type}`)), type).toBe(text);
+          expect(JSON.stringify(await read(`'${text}'::${type}`)), `as ${type}`).toBe(text);
         }
         for (const type of ["json", "jsonb"]) {
-          expect(JSON.stringify(await read(`array['${text}'::${type}]`)), type).toBe(`[${text}]`);
+          expect(JSON.stringify(await read(`array['${text}'::${type}]`)), `as ${type}`).toBe(
+            `[${text}]`,
+          );
         }
       }
     });
