@@ -118,6 +118,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   },
   "adapters/integrations/cloudflare/": { imports: ["src/sharing/rules/"] },
   "adapters/integrations/compat/": { imports: ["src/lazy-sql.ts"] },
+  "adapters/integrations/compat/neon/": { packages: ["@neondatabase/serverless"] },
   "adapters/integrations/compat/neon-serverless/": {
     imports: ["adapters/integrations/pg/"],
     packages: ["@neondatabase/serverless"],

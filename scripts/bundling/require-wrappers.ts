@@ -20,11 +20,22 @@ exports.PostgresError = all.PostgresError;
 module.exports = Object.assign(exports.default, exports);
 `,
   },
+  // A required Drizzle sets its parsers on the CommonJS of Neon's driver, which the entry cannot import. The driver may be
+  // missing, or an alias of this file.
+  "./compat/neon": {
+    file: "commonjs/compat/neon-required.cjs",
+    text: `module.exports = require("#compat/neon");
+try {
+  module.exports.types[Symbol.for("holdfast.addNeonPackage")](require("@neondatabase/serverless"));
+} catch {}
+`,
+  },
   // The entry extends the ES module of Neon's driver. A required Drizzle tests for the `Pool` of the driver's CommonJS,
   // and reads its parsers.
   "./compat/neon-serverless": {
     file: "commonjs/compat/neon-serverless-required.cjs",
     text: `const all = require("#compat/neon-serverless");
+require("./neon-required.cjs");
 const { Pool, types } = require("@neondatabase/serverless");
 if (!(all.Pool.prototype instanceof Pool)) {
   const hasInstance = Pool[Symbol.hasInstance];

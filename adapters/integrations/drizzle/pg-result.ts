@@ -7,7 +7,12 @@
 import type { PgQueryResultHKT } from "drizzle-orm/pg-core";
 import type { RawRow, Result } from "../../../mod.ts";
 import { PG_PARSERS, type PgTypes } from "../../shared/postgres/types/pg-values.ts";
-import { columnParsers, rowsOf, valuesOf } from "../../shared/query-builders/pg-rows.ts";
+import {
+  columnParsers,
+  DRIZZLE_TEXT_TYPES,
+  rowsOf,
+  valuesOf,
+} from "../../shared/query-builders/pg-rows.ts";
 import type { RawRowOf } from "./release.ts";
 
 /**
@@ -31,25 +36,9 @@ export interface HoldfastPgResultHKT extends PgQueryResultHKT {
   readonly type: PgRows<RawRowOf<this["row"]>>;
 }
 
-/**
- * The OIDs of the types that Drizzle expects as text: date, timestamp, timestamptz, interval, arrays of these four, and
- * numeric[].
- */
-const AS_TEXT: ReadonlySet<number> = new Set([
-  1082,
-  1114,
-  1184,
-  1186,
-  1182,
-  1115,
-  1185,
-  1187,
-  1231,
-]);
-
 /** `pg`'s parsers, except that dates, intervals and `numeric[]` remain text, which Drizzle converts itself. */
 export const DATES_AS_TEXT: PgTypes = {
-  getTypeParser: (type) => (AS_TEXT.has(type) ? undefined : PG_PARSERS[type]) ?? String,
+  getTypeParser: (type) => (DRIZZLE_TEXT_TYPES.has(type) ? undefined : PG_PARSERS[type]) ?? String,
 };
 
 /** Parses each row into an array of values in column order, which Drizzle maps to the selected fields. */

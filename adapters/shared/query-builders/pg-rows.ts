@@ -22,6 +22,12 @@ export const PARSERS: Readonly<Record<number, PgColumnParser>> = {
   1231: (text) => readArray(text, Number, ","),
 };
 
+/** The types that Drizzle reads from text: date, timestamp, timestamptz, interval, arrays of these four, and numeric[]. */
+// deno-fmt-ignore
+export const DRIZZLE_TEXT_TYPES: ReadonlySet<number> = /* @__PURE__ */ new Set([
+  1082, 1114, 1184, 1186, 1182, 1115, 1185, 1187, 1231,
+]);
+
 /**
  * Returns query options that request rows as arrays of unparsed text. `mayDecode` allows the connector to return some
  * values already parsed, provided that they equal the results of `PG_PARSERS`.

@@ -13,7 +13,6 @@
  */
 
 import * as driver from "@neondatabase/serverless";
-import { types as httpTypes } from "../neon/values.ts";
 
 export * from "../neon/mod.ts";
 export { Client, type ClientConfig, Pool, type PoolConfig } from "./classes.ts";
@@ -32,14 +31,5 @@ export const escapeIdentifier: typeof driver.escapeIdentifier = driver.escapeIde
 /** Quotes a text. */
 export const escapeLiteral: typeof driver.escapeLiteral = driver.escapeLiteral;
 
-/** The driver's parsers, which Drizzle and Prisma read too. One that is set here also applies to `neon()`. */
-export const types: typeof driver.types = {
-  ...driver.types,
-  setTypeParser(type: number, ...rest: [Parse] | ["text" | "binary", Parse]): void {
-    const [format, parse] = rest.length === 1 ? ["text" as const, ...rest] : rest;
-    if (format === "text") httpTypes.setTypeParser(type, parse);
-    driver.types.setTypeParser(type, format, parse);
-  },
-};
-
-type Parse = (text: string) => unknown;
+/** The driver's parsers, which `neon()`, Drizzle and Prisma read too. */
+export const types: typeof driver.types = { ...driver.types }; // a copy, because the wrapper for `require` replaces a method

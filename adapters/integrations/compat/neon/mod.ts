@@ -17,9 +17,9 @@ export type { PgErrorFields } from "../../../shared/query-builders/pg-fields.ts"
 export { type NeonConfig, neonConfig } from "./config.ts";
 export { NeonDbError } from "./errors.ts";
 export { neon } from "./neon.ts";
+export { types } from "./parsers.ts";
 export { type ParameterizedQuery, SqlTemplate, UnsafeRawSql } from "./template.ts";
 export type * from "./types.ts";
-export { types } from "./values.ts";
 
 const OTHER_ENTRY =
   'Change the import to "holdfast/compat/neon-serverless", and keep the package @neondatabase/serverless. Under Drizzle ' +

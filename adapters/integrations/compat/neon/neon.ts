@@ -21,11 +21,11 @@ import { prismaRefusal } from "../../../shared/query-builders/prisma-guard.ts";
 import { isClient, sessionOf } from "../../../shared/query-builders/session.ts";
 import { clientIn, refuseScript, refuseSessionUse, timeoutOf } from "../statements.ts";
 import { clientOf, URL_PARTS } from "./clients.ts";
-import { queryOptions, watchedForDrizzle } from "./drizzle.ts";
 import { refuseOtherLogin, refuseTypes } from "./dropped-options.ts";
 import { toNeonError } from "./errors.ts";
 import { withMigrationLockOfRequest } from "../../../shared/query-builders/migration-lock.ts";
 import { setsCaching } from "./next-cache.ts";
+import { findPackage, notingQuery } from "./parsers.ts";
 import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
 import { parameterText, resultOf } from "./values.ts";
@@ -75,10 +75,10 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     return new Statement(source, new SqlTemplate(strings, nested));
   }
   const members = {
-    query(this: unknown, text: string, params?: unknown[], own?: Options): Statement {
+    query(text: string, params?: unknown[], own?: Options): Statement {
       const refusal = db && prismaRefusal(db, text, own);
       if (refusal) throw refusal;
-      return new Statement(source, { query: text, params: params ?? [] }, queryOptions(this, own));
+      return new Statement(source, { query: text, params: params ?? [] }, own);
     },
     unsafe: (text: string) => new UnsafeRawSql(text),
     async transaction(statements: unknown, own: Options = {}): Promise<unknown[]> {
@@ -94,7 +94,7 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
       return await request(source, list, own);
     },
   };
-  return watchedForDrizzle(Object.assign(sql, members)) as never; // the options decide the type of the results
+  return notingQuery(Object.assign(sql, members)) as never; // the options decide the type of the results
 }
 
 class Statement {
@@ -207,10 +207,12 @@ async function request(
     const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
     const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };
     const [first] = texts;
+    const importing = findPackage(options.fullResults === true && options.types === undefined);
     const results = isAlone && first
       ? [await session.query(first.text, first.params, how)]
       : await session.batch(texts, { ...how, ...modeOf(options) });
     if (address) address.hasAnswered = true;
+    if (importing) await importing;
     return results.map((result, at) => {
       const own = statements[at]?.opts;
       return resultOf(result as Result<never> as Result<RawRow>, {

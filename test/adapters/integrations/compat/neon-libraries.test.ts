@@ -7,6 +7,7 @@ import * as model from "@neondatabase/serverless";
 import { sql as sql1 } from "drizzle-orm-1";
 import { drizzle as drizzle1 } from "drizzle-orm-1/neon-http";
 import { drizzle } from "drizzle-orm/neon-http";
+import { date, pgTable, timestamp } from "drizzle-orm/pg-core";
 import {
   afterAll,
   beforeAll,
@@ -124,38 +125,50 @@ describe.skipIf(whyNoCluster())(`libraries on holdfast/compat/neon ${whyNoCluste
     expect((await db.execute(DAY)).rows).toEqual([{ day: 10 }]);
   });
 
-  test("Drizzle 0.45 is recognised behind a proxy", async () => {
-    const db = drizzle(new Proxy(compat.neon(url), { get: (tag, name) => Reflect.get(tag, name) }));
-    expect(await db.$client.query(DAY)).toEqual(AS_TEXT);
+  test.each<[string, (tag: Tag) => Tag]>([
+    ["the tag", (tag) => tag],
+    ["a proxy", (tag) => new Proxy(tag, { get: (own, name) => Reflect.get(own, name) })],
+    ["a wrapper", (tag) =>
+      Object.assign(model.neon(url), {
+        query: (...given: Parameters<Tag["query"]>) => tag.query(...given),
+        transaction: (...given: Parameters<Tag["transaction"]>) => tag.transaction(...given),
+      }) as Tag],
+  ])("Drizzle 0.45 reads the stored dates through %s, also in a first batch", async (_, wrap) => {
+    await model.neon(url)`create or replace view dates as
+      select date '2026-03-01' as day, timestamp '2026-03-01 12:00' as at`;
+    const db = drizzle({ client: wrap(compat.neon(url)) });
+    const all = db.select().from(pgTable("dates", { day: date(), at: timestamp() }));
+    expect(await db.batch([all]))
+      .toEqual([[{ day: "2026-03-01", at: new Date("2026-03-01T12:00Z") }]]);
   });
 
-  test("Drizzle 0.45 is recognised behind a function of the application", async () => {
-    const tag = compat.neon(url), query: typeof tag.query = (...given) => tag.query(...given);
-    const db = drizzle(Object.assign(model.neon(url), { query }));
-    expect((await db.execute(DAY)).rows).toEqual(AS_TEXT);
-  });
+  test.each([["before", "2026-03-01"], ["after", 10]])(
+    "a parser that is set %s Drizzle 0.45 starts, and before any statement, has the driver's effect",
+    async (when, day) => {
+      for (const { neon, types } of [compat, model]) {
+        const client = neon(url), set = () => types.setTypeParser(1082, (text) => text.length);
+        if (when === "before") set();
+        const db = drizzle({ client });
+        if (when === "after") set();
+        expect((await db.execute(DAY)).rows).toEqual([{ day }]);
+      }
+    },
+  );
 
-  test("other readers of query() leave the parsers and the settings of Error alone", async () => {
-    const settings = () => [Error.stackTraceLimit, Reflect.get(Error, "prepareStackTrace")];
-    const before = settings(), tag = compat.neon(url);
-    drizzle(model.neon(url));
-    class Notes {
-      readonly query = Reflect.get(tag, "query");
-    }
-    const createSession = () => [DAY].map((text) => tag.query(text));
-    await Promise.all([...createSession(), new Notes().query(DAY, [], { arrayMode: false })]);
+  test("the parsers of Neon's package apply, and without Drizzle 0.45 a date is a Date", async () => {
+    const tag = compat.neon(url);
     await drizzle1({ client: tag }).execute(DAY);
-    expect(await tag.query(DAY)).toEqual(AS_DATE);
-    expect(settings()).toEqual(before);
+    model.types.setTypeParser(20, BigInt);
+    expect(await tag.query(`${DAY}, 1::int8 as big`))
+      .toEqual([{ day: new Date(2026, 2, 1), big: 1n }]);
   });
 
-  test("Drizzle is refused where the runtime shows no callers", async () => {
-    const capture = vi.spyOn(Error, "captureStackTrace").mockImplementation(() => {});
-    onTestFinished(() => capture.mockRestore());
-    await expect(drizzle(compat.neon(url)).execute(DAY)).rejects.toMatchObject({
-      cause: { message: expect.stringContaining("holdfast/drizzle") },
-    });
-    expect(await compat.neon(url).query(DAY)).toEqual(AS_DATE);
+  test("a date in another DateStyle is read, where the package's parsers give null", async () => {
+    const [, rows] = await compat.neon(url).transaction((tx) => [
+      tx`set local datestyle = 'German'`,
+      tx.query(`${DAY}, array[null, date '2026-03-01'] as days`),
+    ]);
+    expect(rows).toEqual([{ day: new Date(2026, 2, 1), days: [null, new Date(2026, 2, 1)] }]);
   });
 
   test("the application's parsers apply under Drizzle 1, except to the types that it reads itself", async () => {

@@ -34,7 +34,7 @@ function answerWith(errorName: string, list: unknown = [1, 2]): object {
 }
 
 const OF_POSTGRES = answerWith("PostgresError"), OF_NEON = answerWith("NeonDbError");
-const AROUND_DRIZZLE = ["object", "string", "string"];
+const AROUND_DRIZZLE = ["object", "string"];
 const CONCURRENT = 4;
 
 describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
@@ -89,7 +89,7 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
       expect([JSON.parse(stdout), stderr]).toEqual([OF_NEON, ""]);
     });
 
-    test("neon() recognises Drizzle", async () => {
+    test("neon() follows Drizzle's parsers", async () => {
       const { stdout } = await runScript(runtime, "neon", { ...double.options(), isDrizzle: true });
       expect(JSON.parse(stdout)).toEqual(AROUND_DRIZZLE);
     });
@@ -206,7 +206,7 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
       );
 
       // It is the last, because Drizzle changes the parsers of the isolate.
-      test("recognises Drizzle", async () => {
+      test("follows Drizzle's parsers", async () => {
         expect(await ask(place, "/", { ...double.options(), isDrizzle: true }))
           .toEqual(AROUND_DRIZZLE);
       });
