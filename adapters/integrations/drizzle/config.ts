@@ -7,8 +7,14 @@
 import { DefaultLogger, type DrizzleConfig } from "drizzle-orm";
 import type { Holdfast, Session } from "../../../mod.ts";
 import { assertClientOrSession } from "../../shared/query-builders/session.ts";
+import { type ReplaceDecoder, replaceInTables, type TablesV0 } from "./columns-v0.ts";
 import type { Schema } from "./release.ts";
-import { isScripted, scriptedCodecs, ScriptedColumns, type TablesV0 } from "./scripted-values.ts";
+import {
+  isScripted,
+  scriptedCodecs,
+  scriptedColumn,
+  ScriptedRelations,
+} from "./scripted-values.ts";
 
 /** The arguments of `drizzle()` and `drizzleMySql()`: either `(client, config)` or `({ client, ...config })`. */
 export type DrizzleArguments<F extends Schema, More = unknown> =
@@ -45,8 +51,10 @@ export interface DrizzleInternals {
   /** The tables and their relations. */
   readonly schema: unknown;
   readonly options: DrizzleAdapterConfig;
+  /** Set for Drizzle 0.x, if some columns need other decoders. */
+  readonly replaceDecoder: ReplaceDecoder | undefined;
   /** Set for Drizzle 0.x on `holdfast/scripted`. */
-  readonly scripted: ScriptedColumns | undefined;
+  readonly scripted: ScriptedRelations | undefined;
 }
 
 /** The `drizzle()` function of `pg-proxy` or `mysql-proxy`, typed to expose internal fields of its result. */
@@ -54,6 +62,12 @@ type ProxyDriver = (client: undefined, config: DrizzleAdapterConfig) => {
   readonly dialect: unknown;
   readonly _: { readonly relations?: unknown; readonly schema?: TablesV0 };
 };
+
+/** How a dialect reads values: by codecs in Drizzle 1.x, and by the decoders of columns in 0.x. */
+interface Conversions {
+  readonly defaultCodecs?: () => unknown;
+  readonly decoderV0?: ReplaceDecoder;
+}
 
 /**
  * Creates a temporary database object with Drizzle's proxy driver and extracts its dialect and schema. In this way the
@@ -63,10 +77,10 @@ export function createInternals(
   client: Holdfast | Session,
   driver: unknown,
   config: DrizzleAdapterConfig,
-  defaultCodecs: () => unknown,
+  { defaultCodecs, decoderV0 }: Conversions,
 ): DrizzleInternals {
   const { cache, paramsInErrors } = config;
-  const codecs = config.codecs ?? defaultCodecs();
+  const codecs = config.codecs ?? defaultCodecs?.();
   const hasScript = isScripted(client);
   // The cache is withheld because the proxy driver would mutate the cache object.
   const { dialect, _: tables } = (driver as ProxyDriver)(undefined, {
@@ -75,12 +89,16 @@ export function createInternals(
     codecs: hasScript && codecs ? scriptedCodecs(codecs) : codecs,
   });
   const logger = config.logger === true ? new DefaultLogger() : config.logger || undefined;
+  const ofScript: ReplaceDecoder = (field) => scriptedColumn(decoderV0?.(field) ?? field);
+  const replaceDecoder = codecs ? undefined : hasScript ? ofScript : decoderV0;
+  if (replaceDecoder) replaceInTables(tables.schema ?? {}, replaceDecoder);
   return {
     client,
     dialect,
     schema: tables.relations ?? (tables.schema === undefined ? undefined : tables),
     options: { logger, cache, paramsInErrors },
-    scripted: hasScript && !codecs ? new ScriptedColumns(tables.schema) : undefined,
+    replaceDecoder,
+    scripted: hasScript && !codecs ? new ScriptedRelations(tables.schema) : undefined,
   };
 }
 

@@ -1,10 +1,12 @@
 /**
  * MySQL codecs for Drizzle 1.x. A codec converts a driver's value to the JavaScript type of a Drizzle column. These
- * codecs produce the same values as `drizzle-orm/planetscale-serverless`.
+ * codecs produce the same values as `drizzle-orm/planetscale-serverless`, except for byte strings (`mysql-bytes.ts`).
  *
  * @module
  */
 
+import { type SQL, sql, type SQLWrapper } from "drizzle-orm";
+import { textOrBytes } from "./mysql-bytes.ts";
 import { exportOf } from "./release.ts";
 
 type MySqlConverter = (value: never) => unknown;
@@ -12,18 +14,14 @@ type MySqlConverter = (value: never) => unknown;
 /** Parses a DATETIME as UTC, the time zone of PlanetScale's servers. */
 const parseUtcDateTime = (text: string): Date => new Date(`${text.replace(" ", "T")}Z`);
 
-/** Drizzle represents `binary` and `varbinary` values as strings of the digits 0 and 1. */
-const digitsOf = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte === 0x31 ? "1" : "0").join("");
+/** In a related row Drizzle would cast the bytes to text, which drops or changes those that are not ASCII. */
+const BYTE_STRING = {
+  normalize: textOrBytes,
+  castInJson: (column: SQLWrapper): SQL => sql`concat('base64:type15:', to_base64(${column}))`,
+  normalizeInJson: textOrBytes,
+};
 
-const textOf = (bytes: Uint8Array): string =>
-  new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-
-/** Converts the bytes to a `Buffer` if the runtime has that class. */
-function bufferOf(bytes: Uint8Array): Uint8Array {
-  const runtime: { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } } = globalThis;
-  return runtime.Buffer?.from(bytes) ?? bytes;
-}
+const BYTE_STRINGS = ["binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob"];
 
 /** Builds the codec table. `core` must be the module `drizzle-orm/mysql-core` of Drizzle 1.x. */
 export function mysqlCodecs(core: object): unknown {
@@ -37,17 +35,10 @@ export function mysqlCodecs(core: object): unknown {
     "date": (text: string) => new Date(text),
     "datetime": parseUtcDateTime,
     "timestamp": (text: string) => new Date(`${text}+0000`),
-    "binary": digitsOf,
-    "varbinary": digitsOf,
   };
-  for (const size of ["tiny", "", "medium", "long"]) {
-    converters[`${size}blob`] = textOf;
-    converters[`${size}blob:buffer`] = bufferOf;
-  }
   const refine = exportOf(core, "refineGenericMySqlCodecs") as (codecs: object) => unknown;
-  return refine(
-    Object.fromEntries(
-      Object.entries(converters).map(([type, normalize]) => [type, { normalize }]),
-    ),
-  );
+  return refine(Object.fromEntries([
+    ...Object.entries(converters).map(([type, normalize]) => [type, { normalize }]),
+    ...BYTE_STRINGS.map((type) => [type, BYTE_STRING]),
+  ]) as object);
 }

@@ -8,6 +8,7 @@ import type { entityKind } from "drizzle-orm";
 import * as core from "drizzle-orm/mysql-core";
 import * as proxy from "drizzle-orm/mysql-proxy";
 import { type Holdfast, type Session, UsageError } from "../../../mod.ts";
+import { isDate } from "../../shared/postgres/types/is-date.ts";
 import { sessionOf } from "../../shared/query-builders/session.ts";
 import {
   createInternals,
@@ -16,6 +17,7 @@ import {
   readArguments,
   withCache,
 } from "./config.ts";
+import { withBuffers, withBytesDecoder } from "./mysql-bytes.ts";
 import { mysqlCodecs } from "./mysql-codecs.ts";
 import { type HoldfastMySqlResultHKT, mysqlRows, rowsForCodecs } from "./mysql-result.ts";
 import { exportOf, isV1 } from "./release.ts";
@@ -25,6 +27,13 @@ import { sessionClass } from "./session.ts";
 /** In this mode Drizzle 0.x builds relational queries without lateral joins, which PlanetScale does not support. */
 const MODE = "planetscale";
 
+/** Writes a `Date` as Drizzle's columns do, in UTC. One that MySQL cannot hold is left for the connector to refuse. */
+function withDateTexts(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withDateTexts);
+  const isStorable = isDate(value) && value.getUTCFullYear() >= 0 && value.getUTCFullYear() <= 9999;
+  return isStorable ? value.toISOString().slice(0, -1).replace("T", " ") : value;
+}
+
 const MySqlSession = /* @__PURE__ */ sessionClass({
   core,
   remoteSession: proxy.MySqlRemoteSession,
@@ -32,10 +41,10 @@ const MySqlSession = /* @__PURE__ */ sessionClass({
   extraTransactionArgs: [MODE],
   // The connector decodes the values, so that its `cast` applies.
   options: { rowMode: "array" },
-  parameters: (params) => params.map((value) => value ?? null),
+  parameters: (params) => params.map((value) => withDateTexts(value ?? null)),
   convertResult(result, method, [, , mapper]) {
     const rows = isV1(core) && mapper !== undefined ? rowsForCodecs(result) : result.rows;
-    return method === "all" ? rows : mysqlRows({ ...result, rows });
+    return method === "all" ? rows.map(withBuffers) : mysqlRows({ ...result, rows });
   },
   rows: ([rows]) => rows,
 });
@@ -106,7 +115,7 @@ export function drizzleMySql<F extends Schema = NoSchema>(
     client,
     proxy.drizzle,
     config,
-    () => isV1(core) ? mysqlCodecs(core) : undefined,
+    isV1(core) ? { defaultCodecs: () => mysqlCodecs(core) } : { decoderV0: withBytesDecoder },
   );
   return withCache(new HoldfastMySqlDatabase<F>(client, internals), config);
 }

@@ -19,6 +19,7 @@ import {
   withCache,
 } from "./config.ts";
 import { pgCodecs } from "./pg-codecs.ts";
+import { encodeWithUtc, readingUtc } from "./pg-dates.ts";
 import { DATES_AS_TEXT, type HoldfastPgResultHKT, pgRows, pgValues } from "./pg-result.ts";
 import { exportOf, isV1 } from "./release.ts";
 import type { ByRelease, ExportOf, NoSchema, Schema } from "./release.ts";
@@ -30,12 +31,12 @@ const PgSession = /* @__PURE__ */ sessionClass({
   transactionNames: ["PgTransaction", "PgAsyncTransaction"],
   extraTransactionArgs: [],
   options: /* @__PURE__ */ rawOptions("exceptDates"),
-  parameters: parametersOf,
+  parameters: (params) => parametersOf(params, encodeWithUtc),
   convertResult(result, method, [, mode, , mapper], client) {
     // Drizzle's own drivers leave parsing to their client and its `types` only in 1.x, and only for a result that is not
     // mapped to declared columns.
     const isUnmapped = isV1(core) && (mapper === undefined || mode === "call");
-    const types = isUnmapped ? connectorTypes(sessionOf(client)) : DATES_AS_TEXT;
+    const types = isUnmapped ? readingUtc(connectorTypes(sessionOf(client))) : DATES_AS_TEXT;
     return method === "all" ? pgValues(result, types) : pgRows(result, types);
   },
   rows: (executed) => executed,
@@ -101,7 +102,7 @@ export function drizzle<F extends Schema = NoSchema>(
     client,
     proxy.drizzle,
     config,
-    () => isV1(core) ? pgCodecs(core) : undefined,
+    isV1(core) ? { defaultCodecs: () => pgCodecs(core) } : {},
   );
   return withCache(new HoldfastPgDatabase<F>(client, internals), config);
 }

@@ -7,8 +7,7 @@
 
 import type { Field, Holdfast, Session } from "../../../mod.ts";
 import { quietly } from "../../../src/model/quietly.ts";
-
-type Decoder = (value: unknown, ...more: unknown[]) => unknown;
+import { type Decoder, mapValues, type Selected, type TablesV0, withMember } from "./columns-v0.ts";
 
 /** Whether the client's endpoints only stand in for a database. */
 export function isScripted(db: Holdfast | Session): boolean {
@@ -26,12 +25,6 @@ function keepingValues(decode: Decoder): Decoder {
   };
 }
 
-function mapValues<T>(object: object, map: (value: T, key: string) => unknown): object {
-  return Object.fromEntries(
-    Object.entries(object).map(([key, value]) => [key, map(value as T, key)]),
-  );
-}
-
 /** The codec table of Drizzle 1.x, with decoders that keep scripted values. */
 export function scriptedCodecs(codecs: object): object {
   const convert = (step: Decoder | undefined, name: string) =>
@@ -39,43 +32,24 @@ export function scriptedCodecs(codecs: object): object {
   return mapValues(codecs, (codec: object | undefined) => codec && mapValues(codec, convert));
 }
 
-/** A selected column or expression of Drizzle 0.x. */
-interface Selected {
-  readonly columnType?: string;
-  readonly baseColumn?: Selected;
-  readonly mapFromDriverValue?: Decoder;
-}
-
 /** The application's own decoders, of a custom type or an expression, always run. */
 function isBuiltIn({ columnType, baseColumn }: Selected): boolean {
   return baseColumn ? isBuiltIn(baseColumn) : columnType?.endsWith("CustomColumn") === false;
 }
 
-function scriptedColumn(column: Selected): Selected {
+/** Does the same for a column of Drizzle 0.x. */
+export function scriptedColumn(column: Selected): Selected {
   if (!column.mapFromDriverValue || !isBuiltIn(column)) return column;
-  const value = keepingValues(column.mapFromDriverValue.bind(column));
-  return Object.create(column, { mapFromDriverValue: { value } }) as Selected;
+  const decode = keepingValues(column.mapFromDriverValue.bind(column));
+  return withMember(column, "mapFromDriverValue", decode);
 }
 
-/** The tables for the relational queries of Drizzle 0.x, by name. */
-export type TablesV0 = Readonly<Record<string, { columns: object; readonly relations: object }>>;
+/** The relations of Drizzle 0.x. */
+export class ScriptedRelations {
+  readonly #relations: ReadonlySet<string>;
 
-/** Does the same for Drizzle 0.x, whose decoders are methods of the columns. */
-export class ScriptedColumns {
-  readonly #relations = new Set<string>();
-
-  /** Replaces the columns in `tables`, which Drizzle has built for one database object. */
   constructor(tables: TablesV0 = {}) {
-    for (const table of Object.values(tables)) {
-      table.columns = mapValues(table.columns, scriptedColumn);
-      for (const name of Object.keys(table.relations)) this.#relations.add(name);
-    }
-  }
-
-  /** The arguments of `prepareQuery`, of which the second is the selection. */
-  prepareArgs([query, selection, ...more]: readonly unknown[]): readonly unknown[] {
-    const selected = selection as readonly { readonly field: Selected }[] | undefined;
-    return [query, selected?.map((one) => ({ ...one, field: scriptedColumn(one.field) })), ...more];
+    this.#relations = new Set(Object.values(tables).flatMap((one) => Object.keys(one.relations)));
   }
 
   /** Drizzle 0.x reads a related row as an array of values, where a test writes an object. */

@@ -19,6 +19,7 @@ import {
 } from "../../../mod.ts";
 import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
 import { runAsBatch, type SendStatement } from "./batch.ts";
+import { replaceInSelection } from "./columns-v0.ts";
 import type { DrizzleInternals } from "./config.ts";
 import { exportOf, isV1 } from "./release.ts";
 
@@ -171,14 +172,14 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
      * not pass to the proxy callback, so each query needs a callback that captures them.
      */
     #prepare(send: SendStatement, prepareArgs: readonly unknown[]): DrizzlePreparedQuery {
-      const { dialect, schema, options, scripted } = this.#internals;
+      const { dialect, schema, options, replaceDecoder, scripted } = this.#internals;
       const client = async (text: string, params: unknown[], method: ProxyMethod) => {
         const result = await send(text, binding.parameters(params));
         const rows = binding.convertResult(result, method, prepareArgs, this.#internals.client);
         const mayBeRelated = scripted !== undefined && method === "all";
         return { rows: mayBeRelated ? scripted.withRelatedRows(rows, result.fields, text) : rows };
       };
-      const args = scripted?.prepareArgs(prepareArgs) ?? prepareArgs;
+      const args = replaceDecoder ? replaceInSelection(prepareArgs, replaceDecoder) : prepareArgs;
       return new Remote(client, dialect, schema, options).prepareQuery(...args);
     }
 

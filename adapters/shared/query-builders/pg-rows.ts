@@ -11,6 +11,7 @@ import { FlawedValue } from "../../../src/model/values/parameter-rule.ts";
 import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
 import { compileRowBuilder, type RowBuilder } from "../postgres/types/rows/compile.ts";
 import { setColumn } from "../postgres/types/set-column.ts";
+import type { UntypedEncoder } from "../postgres/types/untyped-parameters.ts";
 
 /** Parses a column value from PostgreSQL's text format. `undefined` if the column needs no parsing. */
 export type PgColumnParser = ((text: string) => unknown) | undefined;
@@ -96,12 +97,15 @@ function builderOf(fields: readonly Field[]): RowBuilder | undefined {
  * Encodes object parameters as `pg` does, and `undefined` as NULL. Binary values are passed unchanged, so that the
  * connector can encode them according to the parameter's type.
  */
-export function parametersOf(params: readonly unknown[]): readonly unknown[] {
+export function parametersOf(
+  params: readonly unknown[],
+  encodeObject: UntypedEncoder = encode,
+): readonly unknown[] {
   return params.map((value) => {
     if (value === undefined) return null;
     if (typeof value !== "object" || ArrayBuffer.isView(value)) return value;
     try {
-      return encode(value);
+      return encodeObject(value);
     } catch (error) {
       // The connector refuses it too. Only that fails the transaction, which would have stored something with `pg`.
       if (error instanceof FlawedValue) return value;

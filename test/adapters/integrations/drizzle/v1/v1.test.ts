@@ -70,7 +70,12 @@ function stepsOf(codecs: unknown): Record<string, string[]> {
 
 test("the codecs define the same steps for each type as Drizzle's own drivers", () => {
   expect(stepsOf(pgCodecs(pgCore))).toEqual(stepsOf(nodePgCodecs));
-  expect(stepsOf(mysqlCodecs(mysqlCore))).toEqual(stepsOf(planetscaleServerlessCodecs));
+  // The adapter reads byte strings in its own way.
+  const withoutBytes = (codecs: unknown) =>
+    Object.fromEntries(
+      Object.entries(stepsOf(codecs)).filter(([type]) => !/binary|blob/.test(type)),
+    );
+  expect(withoutBytes(mysqlCodecs(mysqlCore))).toEqual(withoutBytes(planetscaleServerlessCodecs));
 });
 
 const POINT = "0101000000000000000000F03F0000000000000040";
