@@ -12,6 +12,7 @@ import {
   type Transaction,
 } from "@planetscale/database";
 import type { Holdfast, Session } from "../../../../mod.ts";
+import { bufferOf } from "../../../shared/web/buffer.ts";
 import { clientIn } from "../statements.ts";
 import { checkOwnClient, type Config, driverFetch, sessionFor, type Source } from "./clients.ts";
 import { DriverSession } from "./session.ts";
@@ -118,7 +119,18 @@ async function execute(
   given: ExecuteArguments,
 ): Promise<ExecutedQuery<never>> {
   const connection = driverOn(source, session, given);
-  return await connection.execute(...given as [string]);
+  const result = await connection.execute<never>(...given as [string]);
+  const { as, cast } = (given[2] ?? {}) as { readonly as?: string; readonly cast?: unknown };
+  if (as === "array" && cast === undefined) useBuffers(result);
+  return result;
+}
+
+/** Drizzle 0.x reads these types as text from a `Buffer`, and as the digits 0 and 1 from other bytes. */
+function useBuffers({ fields, rows }: ExecutedQuery<unknown[]>): void {
+  for (const [at, { type }] of fields.entries()) {
+    if (type !== "BINARY" && type !== "VARBINARY") continue;
+    for (const row of rows) if (row[at] instanceof Uint8Array) row[at] = bufferOf(row[at]);
+  }
 }
 
 /** A connection of the driver for one request, which goes through holdfast. */
