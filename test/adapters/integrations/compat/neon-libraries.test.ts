@@ -128,11 +128,14 @@ describe.skipIf(whyNoCluster())(`libraries on holdfast/compat/neon ${whyNoCluste
   test.each<[string, (tag: Tag) => Tag]>([
     ["the tag", (tag) => tag],
     ["a proxy", (tag) => new Proxy(tag, { get: (own, name) => Reflect.get(own, name) })],
-    ["a wrapper", (tag) =>
-      Object.assign(model.neon(url), {
-        query: (...given: Parameters<Tag["query"]>) => tag.query(...given),
-        transaction: (...given: Parameters<Tag["transaction"]>) => tag.transaction(...given),
-      }) as Tag],
+    ["a wrapper", (tag) => {
+      const wrapped = (name: "query" | "transaction") => (...given: unknown[]): unknown =>
+        Reflect.apply(Reflect.get(tag, name), tag, given);
+      return Object.assign(model.neon(url), {
+        query: wrapped("query"),
+        transaction: wrapped("transaction"),
+      });
+    }],
   ])("Drizzle 0.45 reads the stored dates through %s, also in a first batch", async (_, wrap) => {
     await model.neon(url)`create or replace view dates as
       select date '2026-03-01' as day, timestamp '2026-03-01 12:00' as at`;
