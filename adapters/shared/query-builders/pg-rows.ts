@@ -11,6 +11,7 @@ import { FlawedValue } from "../../../src/model/values/parameter-rule.ts";
 import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
 import { compileRowBuilder, type RowBuilder } from "../postgres/types/rows/compile.ts";
 import { setColumn } from "../postgres/types/set-column.ts";
+import type { UntypedEncoder } from "../postgres/types/untyped-parameters.ts";
 
 /** Parses a column value from PostgreSQL's text format. `undefined` if the column needs no parsing. */
 export type PgColumnParser = ((text: string) => unknown) | undefined;
@@ -21,6 +22,12 @@ export const PARSERS: Readonly<Record<number, PgColumnParser>> = {
   // `pg` parses the elements of numeric[] as numbers, and applications rely on that.
   1231: (text) => readArray(text, Number, ","),
 };
+
+/** The types that Drizzle reads from text: date, timestamp, timestamptz, interval, arrays of these four, and numeric[]. */
+// deno-fmt-ignore
+export const DRIZZLE_TEXT_TYPES: ReadonlySet<number> = /* @__PURE__ */ new Set([
+  1082, 1114, 1184, 1186, 1182, 1115, 1185, 1187, 1231,
+]);
 
 /**
  * Returns query options that request rows as arrays of unparsed text. `mayDecode` allows the connector to return some
@@ -90,12 +97,15 @@ function builderOf(fields: readonly Field[]): RowBuilder | undefined {
  * Encodes object parameters as `pg` does, and `undefined` as NULL. Binary values are passed unchanged, so that the
  * connector can encode them according to the parameter's type.
  */
-export function parametersOf(params: readonly unknown[]): readonly unknown[] {
+export function parametersOf(
+  params: readonly unknown[],
+  encodeObject: UntypedEncoder = encode,
+): readonly unknown[] {
   return params.map((value) => {
     if (value === undefined) return null;
     if (typeof value !== "object" || ArrayBuffer.isView(value)) return value;
     try {
-      return encode(value);
+      return encodeObject(value);
     } catch (error) {
       // The connector refuses it too. Only that fails the transaction, which would have stored something with `pg`.
       if (error instanceof FlawedValue) return value;
