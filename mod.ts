@@ -83,7 +83,13 @@ export type { SharingOptions } from "./src/options/sharing.ts";
 
 export { classify, type ClassifyOptions } from "./src/statement/classify.ts";
 export { lazySql, type LazySqlTag, type LazyStatement, type RowList } from "./src/lazy-sql.ts";
-export { sql, type SqlFragment, type SqlTag, type TypedFragment } from "./src/statement/sql-tag.ts";
+export {
+  type JsonValue,
+  sql,
+  type SqlFragment,
+  type SqlTag,
+  type TypedFragment,
+} from "./src/statement/sql-tag.ts";
 export {
   type ExecutionPresets,
   ExecutionStrategy,

@@ -70,10 +70,17 @@ export interface ValueFormat {
   readonly name?: "json" | "typed";
   /** Replaces parameters before their types are known. */
   readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
-  /** A parameter's text for its type. For a domain that is the base type, and `declared` its own. `undefined` leaves it to the connector. */
-  readonly encode: (value: unknown, type: number, declared?: number) => string | undefined;
+  /** A parameter's text for its type. For a domain that is the base type, and `declared` its own. A `timestamp` is in `timeZone`. `undefined` leaves it to the connector. */
+  readonly encode: (
+    value: unknown,
+    type: number,
+    declared?: number,
+    timeZone?: string,
+  ) => string | undefined;
   /** Whether `encode` leaves the statement's strings for JSON as they are, in place of quoting them. */
   readonly keepsJsonTexts?: boolean;
+  /** Replaces the fields of a result whose `timestamp`s are in the zone with this name. */
+  readonly describe?: (fields: readonly Field[], timeZone: string) => readonly Field[];
   /** Restores in a decoded row what its values have lost of the database's texts. */
   readonly correct?: (row: Row, fields: readonly Field[], textAt: (i: number) => unknown) => Row;
 }

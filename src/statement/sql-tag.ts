@@ -4,13 +4,16 @@
  * @module
  */
 
+import { UsageError } from "../errors.ts";
 import type { Dialect } from "../model/statement.ts";
+import { JsonValue } from "../model/values/json-value.ts";
+import { FlawedValue, jsonOf } from "../model/values/parameter-rule.ts";
 import { direction, EMPTY, identifier, join, raw } from "./tag/compose.ts";
 import { type SqlFragment, template, toSQL } from "./tag/fragment.ts";
 import { inList, notInList } from "./tag/in-list.ts";
 import { insert, update } from "./tag/rows.ts";
 
-export type { SqlFragment };
+export type { JsonValue, SqlFragment };
 
 /** A fragment with the type of its rows, which a batch gives to its result. */
 export interface TypedFragment<R> extends SqlFragment {
@@ -23,7 +26,8 @@ export interface SqlTag {
   /**
    * Makes a fragment from a template. A value that is a fragment becomes part of the text, every other value
    * becomes a parameter. A `?` in a text with values is an operator, never a placeholder. `sql<User>` declares the
-   * row type of a statement in a batch.
+   * row type of a statement in a batch. A backslash that is no escape of JavaScript, as in `'\s+'`, reaches the server;
+   * `\\` is one backslash.
    *
    * Throws a `UsageError` when it is called as a plain function, because the text would not be safe.
    */
@@ -34,7 +38,8 @@ export interface SqlTag {
    */
   readonly identifier: (...names: readonly string[]) => SqlFragment;
   /**
-   * Joins fragments or parameters with a separator (a comma by default); an empty list gives an empty text.
+   * Joins fragments or parameters with a separator (a comma by default); an empty list gives an empty text. With `and`
+   * or `or`, each item and the whole get the parentheses that keep them together.
    * @default separator {", "}
    */
   readonly join: (items: readonly unknown[], separator?: SqlFragment) => SqlFragment;
@@ -43,6 +48,11 @@ export interface SqlTag {
    * placeholders.
    */
   readonly raw: (text: string) => SqlFragment;
+  /**
+   * A parameter that is sent as JSON, whatever it holds: `sql.json(null)` is JSON's null, and `sql.json("[1]")` a JSON
+   * string. Throws a `UsageError` for a value that JSON cannot hold.
+   */
+  readonly json: (value: unknown) => JsonValue;
   /** An empty fragment, for the other branch of a condition. */
   readonly empty: SqlFragment;
   // For one `Record<string, unknown>`, TypeScript infers a `T` without keys. Then any list of columns is accepted.
@@ -71,9 +81,12 @@ export interface SqlTag {
     changes: T,
     ...columns: Extract<keyof T, string>[] | [readonly Extract<keyof T, string>[]]
   ) => SqlFragment;
-  /** The operator `in` with its list: `where id ${sql.in(ids)}`. An empty list matches no row. */
+  /** The operator `in` with its list: `where id ${sql.in(ids)}`. An empty list matches no row, and a `null` in it is skipped. */
   readonly in: (items: readonly unknown[] | ReadonlySet<unknown>) => SqlFragment;
-  /** The operator `not in` with its list: `where id ${sql.notIn(ids)}`. An empty list matches every row. */
+  /**
+   * The operator `not in` with its list: `where id ${sql.notIn(ids)}`. An empty list matches every row. A `null` in it is
+   * skipped; one inside a tuple or an expression is refused.
+   */
   readonly notIn: (items: readonly unknown[] | ReadonlySet<unknown>) => SqlFragment;
   /**
    * `asc` or `desc`, from a case-insensitive string that may be untrusted: `order by name ${sql.direction(order)}`. No
@@ -90,6 +103,18 @@ export interface SqlTag {
   ) => { readonly text: string; readonly params: readonly unknown[] };
 }
 
+function json(value: unknown): JsonValue {
+  try {
+    return new JsonValue(jsonOf(value));
+  } catch (error) {
+    // The error of a circular reference or of a `toJSON` may quote the value.
+    const reason = error instanceof FlawedValue
+      ? error.message
+      : "The value is circular, or its toJSON() has thrown";
+    throw new UsageError(`sql.json cannot write its argument. ${reason}`);
+  }
+}
+
 function createTag(): SqlTag {
   const tag: typeof template = (strings, ...values) => template(strings, ...values);
   return Object.freeze(
@@ -97,6 +122,7 @@ function createTag(): SqlTag {
       identifier,
       join,
       raw,
+      json,
       empty: EMPTY,
       insert,
       update,

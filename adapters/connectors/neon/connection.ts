@@ -24,8 +24,10 @@ import type {
 import { transactionCommand } from "../../../src/statement/transaction-control.ts";
 import { HealthChecks, type HealthCheckState } from "../../shared/postgres/admin/health-checks.ts";
 import { LocalSettings, settingsQuery } from "../../shared/postgres/admin/local-settings.ts";
-import { encode, encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
-import { untypedStatement } from "../../shared/postgres/sql/untyped-statement.ts";
+import { zoneOfSettings, zoneSetBy } from "../../shared/postgres/sql/zone-settings.ts";
+import { type TimeZone, UTC } from "../../shared/postgres/types/time-zone.ts";
+import { internal, type Lookups } from "./lookups.ts";
+import { type Encoded, exchangeValues } from "./value-exchange.ts";
 import { parameterProblem, textProblem } from "../../shared/postgres/protocol/unsendable.ts";
 import { type Preamble, runCheckedBatch } from "./checked-batch.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
@@ -33,10 +35,10 @@ import { runOnPortal } from "./portal.ts";
 import { type HolderParts, SessionHolder } from "./session-holder.ts";
 import type { WebSocketSession } from "./websocket-session.ts";
 import type { NeonTarget } from "./options.ts";
-import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.ts";
+import { type EncodedStatement, NO_TERMS, runHttpBatch, runHttpQuery } from "./http-query.ts";
 import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
 import { noSession, statementsOfScript } from "./token-script.ts";
-import { rowReader, withValues } from "./values.ts";
+import { type Reading, rowReader, withValues } from "./values.ts";
 import { RequestSlot, type RunningRequest } from "../../shared/fetch/request-slot.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
@@ -44,23 +46,16 @@ export interface NeonConnectionParts extends HolderParts {
   /** `undefined` if they come from a function. */
   readonly secrets: Secrets | undefined;
   readonly memory: HealthCheckState;
+  readonly lookups: Lookups;
 }
 
-type Send<R, T> = (request: R, running: RunningRequest, secrets: Secrets) => Promise<T>;
+type Send<T> = (running: RunningRequest, secrets: Secrets) => Promise<T>;
 
 interface NeonRunOptions extends RunOptions {
   /** Whether this is an internal query, such as a health check, and not a statement of the application. */
   readonly isInternal?: boolean;
   /** Whether the rows of the answer are the answers of all statements. */
   readonly isScript?: boolean;
-}
-
-interface NeonStatement extends EncodedStatement {
-  readonly needsSession: boolean;
-  /** Whether to run the statement in a read-only transaction, as for the second attempt of a hedged read. */
-  readonly readOnly: boolean;
-  readonly transfer: RunOptions["transfer"];
-  readonly decode: (answer: Answer) => Answer;
 }
 
 /** A transaction needs a WebSocket session, and so may a script. */
@@ -241,25 +236,42 @@ export class NeonConnection extends HealthChecks implements Connection {
     options: Partial<RunOptions>,
     check: PositionCheck | undefined,
   ): Promise<readonly Answer[]> {
-    const { target } = this.#parts;
+    const { target, lookups } = this.#parts;
     const { settings, limit } = options;
-    const setting = settings === undefined ? [] : [settingsQuery(settings)];
-    const encodeOne = ({ text, params }: BoundText) =>
-      this.#encode(text, params, { prepare: true, limit });
+    const setting = settings === undefined ? [] : [internal(settingsQuery(settings))];
     const send = (preamble?: Preamble): Promise<readonly Answer[]> =>
-      this.#start(
-        () => ({
-          ahead: preamble?.statements.map(encodeOne) ?? [],
-          statements: [...setting, ...statements].map(encodeOne),
-          terms,
-        }),
-        async (batch, running, secrets) => {
-          const answers = await runHttpBatch(target, secrets, batch, running);
-          preamble?.verify(answers);
-          return answers.slice(batch.ahead.length + setting.length)
-            .map((one, at) => withValues(one, target.types, { ...options, limit: limit?.at(at) }));
-        },
-      );
+      this.#start(statements, async (running, secrets) => {
+        const ahead = preamble?.statements.map(internal) ?? [];
+        const { answers, zones } = await exchangeValues({
+          statements,
+          options,
+          option: target.timestamp,
+          zone: () => zoneOfSettings(settings?.entries) ?? zoneOfSettings(target.startup?.settings),
+          isOnSession: false,
+          lookups,
+          running,
+          ask: async (own) =>
+            (await runHttpBatch(target, secrets, {
+              statements: [...setting, ...own],
+              terms: NO_TERMS,
+            }, running))
+              .slice(setting.length),
+          send: async (encoded, zoneCheck) => {
+            const first = zoneCheck ? [zoneCheck, ...setting] : setting;
+            const own = encoded.map((one) => ({ ...one, isInternal: false, limit }));
+            const all = await runHttpBatch(target, secrets, {
+              ahead,
+              statements: [...first, ...own],
+              terms,
+            }, running);
+            preamble?.verify(all);
+            return all.slice(ahead.length + first.length);
+          },
+        });
+        return answers.map((one, at) =>
+          withValues(one, this.#readingIn(zones[at]), { ...options, limit: limit?.at(at) })
+        );
+      });
     if (check === undefined) return send();
     return runCheckedBatch(check, { terms, send, queryPosition: (reach) => this.place(reach) });
   }
@@ -282,48 +294,54 @@ export class NeonConnection extends HealthChecks implements Connection {
     params: readonly unknown[],
     options: NeonRunOptions,
   ): Promise<Answer> {
-    return this.#start(
-      () => this.#encode(text, params, options),
-      async (statement, running, secrets) => {
-        const answers = await this.#send(statement, running, secrets);
-        const empty = { rows: [], fields: [], rowsAffected: 0 };
-        return options.isScript === true
-          ? { ...empty, rows: answers.map(statement.decode) as unknown as Row[] }
-          : statement.decode(answers.at(-1) ?? empty);
-      },
-    );
+    const { target, lookups } = this.#parts;
+    const statements = [{ text, params }];
+    const isOnSession = this.#holder !== undefined || needsSession(text, params, options);
+    return this.#start(statements, async (running, secrets) => {
+      // The values may depend on the session's zone.
+      if (isOnSession && params.length > 0) await this.#getSession(undefined, running, secrets);
+      const { answers, zones: [zone] } = await exchangeValues({
+        statements,
+        options,
+        option: options.isInternal ? "utc" : target.timestamp,
+        zone: () => this.#holder?.session?.timeZone ?? zoneOfSettings(target.startup?.settings),
+        isOnSession,
+        lookups,
+        running,
+        ask: (own) =>
+          this.#holder?.session?.runTogether(own) ??
+            runHttpBatch(target, secrets, { statements: own, terms: NO_TERMS }, running),
+        send: ([encoded], zoneCheck) =>
+          isOnSession
+            ? this.#sendOnSession(encoded as Encoded, options, running, secrets)
+            : this.#sendOverHttp(encoded as Encoded, zoneCheck, options, running, secrets),
+      });
+      const decode = (answer: Answer): Answer =>
+        withValues(answer, this.#readingIn(zone, options), options);
+      const empty = { rows: [], fields: [], rowsAffected: 0 };
+      return options.isScript === true
+        ? { ...empty, rows: answers.map(decode) as unknown as Row[] }
+        : decode(answers.at(-1) ?? empty);
+    });
   }
 
-  /** Validates a statement and encodes its parameters. Throws if the statement cannot be sent. */
-  #encode(text: string, params: readonly unknown[], runOptions: NeonRunOptions): NeonStatement {
-    const { isInternal = false, readOnly = false, limit, transfer } = runOptions;
-    // Internal queries do not use the application's type parsers.
-    const types = isInternal ? undefined : this.#parts.target.types;
-    const problem = textProblem(text) ?? parameterProblem(params);
-    if (problem !== undefined) throw problem;
-    return {
-      ...untypedStatement(
-        text,
-        params,
-        this.#parts.target.timestamp === "utc" ? encodeInUtc : encode,
-      ),
-      isInternal,
-      needsSession: needsSession(text, params, runOptions),
-      readOnly,
-      transfer,
-      limit,
-      readRows: limit && ((fields) => rowReader(fields, types, runOptions)),
-      decode: (answer) => withValues(answer, types, runOptions),
-    };
+  /** Internal queries do not use the application's type parsers. */
+  #readingIn(zone: TimeZone = UTC, { isInternal }: Partial<NeonRunOptions> = {}): Reading {
+    const { types, timestamp } = this.#parts.target;
+    return { types: isInternal ? undefined : types, timestamp, zone };
   }
 
-  #start<R, T>(prepare: () => R, send: Send<R, T>): Promise<T> {
+  /** Sends nothing if a statement is invalid. */
+  #start<T>(statements: readonly BoundText[], send: Send<T>): Promise<T> {
     return this.#slot.start(
-      prepare,
-      (request, running) =>
-        this.#secrets
-          ? send(request, running, this.#secrets)
-          : this.#withSecrets(send, request, running),
+      () => {
+        for (const { text, params } of statements) {
+          const problem = textProblem(text) ?? parameterProblem(params);
+          if (problem !== undefined) throw problem;
+        }
+      },
+      (_, running) =>
+        this.#secrets ? send(running, this.#secrets) : this.#withSecrets(send, running),
       (thrown) => {
         const failure = blameCaller(thrown, this.#parts.target, this.#secrets, this.#isHealthCheck);
         if (failure.connection === "broken") this.#fail(failure);
@@ -332,47 +350,87 @@ export class NeonConnection extends HealthChecks implements Connection {
     );
   }
 
-  async #withSecrets<R, T>(send: Send<R, T>, request: R, running: RunningRequest): Promise<T> {
+  async #withSecrets<T>(send: Send<T>, running: RunningRequest): Promise<T> {
     const { target, options } = this.#parts;
     const resolve = this.#isHealthCheck ? healthCheckSecrets : resolveSecrets;
     running.phase = "connecting";
     this.#secrets = await resolve(target, { ...options, signal: running.abort.signal });
     this.#slot.assertUsable();
     running.phase = "sent";
-    return await send(request, running, this.#secrets);
+    return await send(running, this.#secrets);
   }
 
-  async #send(
-    statement: NeonStatement,
+  async #sendOverHttp(
+    encoded: Encoded,
+    zoneCheck: EncodedStatement | undefined,
+    options: NeonRunOptions,
     running: RunningRequest,
     secrets: Secrets,
   ): Promise<readonly Answer[]> {
     const { target } = this.#parts;
-    if (this.#holder === undefined && !statement.needsSession) {
-      if (statement.readOnly) {
-        const batch = { statements: [statement], terms: READ_ONLY };
-        return await runHttpBatch(target, secrets, batch, running);
-      }
-      try {
-        return [await runHttpQuery(target, secrets, statement, running)];
-      } catch (error) {
-        if (!cannotRunInTransaction(error, target)) throw error;
-      }
+    const { isInternal = false, readOnly = false, limit } = options;
+    const statement = { ...encoded, isInternal, limit };
+    if (readOnly || zoneCheck) {
+      const statements = zoneCheck ? [zoneCheck, statement] : [statement];
+      const terms = readOnly ? READ_ONLY : NO_TERMS;
+      return (await runHttpBatch(target, secrets, { statements, terms }, running)).slice(-1);
     }
-    if (target.authToken !== undefined) throw noSession();
-    const { text, params, readOnly, transfer, decode } = statement;
+    try {
+      return [await runHttpQuery(target, secrets, statement, running)];
+    } catch (error) {
+      if (!cannotRunInTransaction(error, target)) throw error;
+    }
+    return await this.#sendOnSession(encoded, options, running, secrets);
+  }
+
+  /** Resolves to the answers of `first`, if getting a live session has run that. */
+  async #getSession(
+    first: string | undefined,
+    running: RunningRequest,
+    secrets: Secrets,
+  ): Promise<Answer[] | undefined> {
+    if (this.#parts.target.authToken !== undefined) throw noSession();
     const user = { listeners: this, lost: (failure: Failure) => this.#fail(failure) };
     const holder = this.#holder ??= new SessionHolder(this.#parts, user, this.idleSessions);
-    if (holder.session?.user === undefined) {
-      running.phase = "connecting";
+    if (holder.session?.user !== undefined) return undefined;
+    running.phase = "connecting";
+    const answers = await holder.prepare(first, secrets.password ?? "", running.abort.signal);
+    this.#slot.assertUsable();
+    running.phase = "sent";
+    return answers;
+  }
+
+  async #sendOnSession(
+    { text, params }: Encoded,
+    options: NeonRunOptions,
+    running: RunningRequest,
+    secrets: Secrets,
+  ): Promise<readonly Answer[]> {
+    const { isInternal = false, readOnly = false, limit, transfer } = options;
+    if (this.#holder?.session?.user === undefined) {
       const first = readOnly || params.length > 0 ? undefined : text;
-      const answers = await holder.prepare(first, secrets.password ?? "", running.abort.signal);
-      this.#slot.assertUsable();
+      const answers = await this.#getSession(first, running, secrets);
       if (answers !== undefined) return answers;
-      running.phase = "sent";
     }
-    const session = holder.session as WebSocketSession; // set by `prepare`
-    if (transfer !== undefined) return await runOnPortal(session, statement, transfer, decode);
+    const session = this.#holder?.session as WebSocketSession; // set by `#getSession`
+    // These rows are decoded as they arrive.
+    const reading = (): Reading =>
+      this.#readingIn(zoneSetBy(text, params) ?? session.timeZone, options);
+    const statement: EncodedStatement = {
+      text,
+      params,
+      isInternal,
+      limit,
+      readRows: limit && ((fields) => rowReader(fields, reading(), options)),
+    };
+    if (transfer !== undefined) {
+      return await runOnPortal(
+        session,
+        statement,
+        transfer,
+        (one) => withValues(one, reading(), options),
+      );
+    }
     if (!readOnly) return await session.run(statement);
     await session.query("begin read only");
     try {

@@ -88,7 +88,12 @@ function settingsOf({ startup }: NeonTarget): readonly object[] {
   return [{ query: `select ${calls.join(", ")}`, params: settings.flat() }];
 }
 
-const NO_TERMS: TransactionTerms = { readOnly: false, isolation: undefined, deferrable: false };
+/** A batch with these is like a single statement. */
+export const NO_TERMS: TransactionTerms = {
+  readOnly: false,
+  isolation: undefined,
+  deferrable: false,
+};
 
 /** The isolation levels as Neon's proxy spells them (`sql_over_http.rs`). */
 const LEVELS: Readonly<Record<Isolation, string>> = {

@@ -12,8 +12,8 @@
  * transaction, a script, a stream and `listen()` need a session, over a WebSocket. That requires the package
  * `@neondatabase/serverless`. In Node, Deno and Bun the session is reset afterwards, and serves the next such call.
  *
- * Parameters are sent as text before their types are known. An array is therefore encoded as a PostgreSQL array, and a
- * string for a `json` column is parsed as JSON. To store an array or a string as JSON, pass it to `JSON.stringify`.
+ * Parameters are sent as text before their types are known, so a string for a `json` column is parsed as JSON. To store
+ * it as a JSON string, pass `sql.json(text)`.
  *
  * @module
  */
@@ -32,6 +32,7 @@ import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw
 import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
+import { Lookups } from "./lookups.ts";
 import { type NeonOptions, type NeonTarget, OPTION_TYPES, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
@@ -106,10 +107,11 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
   const cancels = new Cancels();
   const memory = { lags: new Lags(), refusals: new Refusals() };
   const facts = {};
+  const lookups = new Lookups();
   const hasSessions = target.authToken === undefined;
   const secrets = fixedSecrets(target);
   const open = connectLazily((options) =>
-    new NeonConnection({ target, secrets, options, cancels, memory, facts })
+    new NeonConnection({ target, secrets, options, cancels, memory, facts, lookups })
   );
   return {
     name: "neon",
@@ -122,7 +124,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     places: true,
     appliesSettings: true,
     types: target.types,
-    parseRows: (stored, options) => parseStoredRows(target.types, stored, options),
+    parseRows: (stored, options) => parseStoredRows(target, stored, options),
     valueOptions: target.valueOptions,
     batches: true,
     hasPortals: true,

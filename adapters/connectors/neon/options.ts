@@ -82,7 +82,7 @@ export interface NeonOptions {
   /**
    * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
    * process.
-   * @default {"local"}
+   * @default a `timestamp` is in the zone of the server session, and a `date` is midnight in UTC; with `types`, `"local"`
    */
   readonly timestamp?: "utc" | "local";
   /**
@@ -177,7 +177,8 @@ function targetOf(
     scalesToZero: options.scalesToZero ?? true,
     fetch: options.fetch,
     webSocket: options.webSocket,
-    timestamp: options.timestamp,
+    // The parsers of Neon's driver read dates in the zone of the process.
+    timestamp: options.timestamp ?? (options.types && "local"),
     types: options.timestamp === "utc" ? typesInUtc(options.types) : options.types,
     valueOptions: () => ({
       ...valueOptionsOf(options),
@@ -200,7 +201,7 @@ function valueOptionsOf({ types, timestamp }: Partial<NeonOptions>): ValueOption
     types: types
       ? customTypes("pg", { ...types, read: Reflect.get(types, "getTypeParser") })
       : unset,
-    timestamp: timestamp ? valueOption(timestamp) : { ...unset, effect: "local" },
+    timestamp: timestamp || !types ? valueOption(timestamp) : { ...unset, effect: "local" },
     transform: unset,
   };
 }

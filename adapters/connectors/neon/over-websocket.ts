@@ -10,6 +10,7 @@ import { Refusals } from "../../shared/postgres/admin/refusals.ts";
 import { Lags } from "../../shared/postgres/admin/replication-lag.ts";
 import { Cancels } from "../../shared/postgres/protocol/cancel-request.ts";
 import { NeonConnection } from "./connection.ts";
+import { Lookups } from "./lookups.ts";
 import type { NeonTarget } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
 
@@ -21,7 +22,14 @@ export function overWebSocket(
   const { host, port = 5432, database, user, options, webSocketUrl } = target;
   const secrets = fixedSecrets(target);
   const memory = { lags: new Lags(), refusals: new Refusals() };
-  const parts = { target, secrets, memory, cancels: new Cancels(), facts: {} };
+  const parts = {
+    target,
+    secrets,
+    memory,
+    cancels: new Cancels(),
+    facts: {},
+    lookups: new Lookups(),
+  };
   const urls = [new URL(webSocketUrl).origin];
   return {
     name: "neon",

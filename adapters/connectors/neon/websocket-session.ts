@@ -22,6 +22,7 @@ import {
   noticeOf,
   serverFailure,
 } from "../../shared/postgres/protocol/failure.ts";
+import { type TimeZone, timeZoneOf } from "../../shared/postgres/types/time-zone.ts";
 import type { DriverClient, DriverConnection, DriverMessage } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
@@ -91,7 +92,7 @@ export class WebSocketSession implements IdleSession {
   readonly #parts: SessionParts;
   readonly #requests: PendingRequest[] = [];
   /** The reported settings that differ from those of the login. */
-  readonly #changed = new Set<string>();
+  readonly #changed = new Map<string, string>();
   #endedBy: Failure | undefined;
   #portals = 0;
   #hasRefusedWrite = false;
@@ -108,6 +109,11 @@ export class WebSocketSession implements IdleSession {
   get key(): BackendKey | undefined {
     const { processID: pid, secretKey: secret } = this.#parts.client;
     return pid === null || secret === null ? undefined : { pid, secret };
+  }
+
+  /** The zone that the server reported last. */
+  get timeZone(): TimeZone {
+    return timeZoneOf(this.#changed.get("TimeZone") ?? this.#parts.parameters.get("TimeZone"));
   }
 
   get maxIdleMs(): number {
@@ -128,20 +134,26 @@ export class WebSocketSession implements IdleSession {
   }
 
   /** With `portal`, it answers with the first row, and leaves the others for `fetch`. */
-  run({ text, params, readRows }: EncodedStatement, portal?: Portal): Promise<Answer[]> {
+  run(statement: EncodedStatement, portal?: Portal): Promise<Answer[]> {
+    const { text, params, readRows } = statement;
     if (params.length === 0 && portal === undefined) return this.query(text, readRows);
     const name = portal === undefined ? "" : portal.name = `holdfast_portal_${++this.#portals}`;
     return this.#request(
       (wire) => {
-        wire.parse({ text });
-        wire.bind({ portal: name, values: params });
-        wire.describe({ type: "P", name });
-        wire.execute({ portal: name, rows: portal === undefined ? 0 : 1 });
+        writeStatement(wire, statement, name, portal === undefined ? 0 : 1);
         wire.sync();
       },
       undefined,
       readRows,
     );
+  }
+
+  /** Sends statements before one Sync. None of them can be a script. */
+  runTogether(statements: readonly EncodedStatement[]): Promise<Answer[]> {
+    return this.#request((wire) => {
+      for (const statement of statements) writeStatement(wire, statement, "", 0);
+      wire.sync();
+    });
   }
 
   fetch({ name = "" }: Portal, rows: number, onRow: (row: RawRow) => void): Promise<Answer[]> {
@@ -239,7 +251,8 @@ export class WebSocketSession implements IdleSession {
       ignoreErrors(() => listeners?.onNotice?.(noticeOf(fields)));
     } else if (message.name === "parameterStatus") {
       const { parameterName: name, parameterValue: value } = message;
-      this.#changed[this.#parts.parameters.get(name) === value ? "delete" : "add"](name);
+      if (this.#parts.parameters.get(name) === value) this.#changed.delete(name);
+      else this.#changed.set(name, value);
     } else if (message.name === "error") this.#receiveError(fieldsOf(message), request);
     else if (request === undefined) this.fail(connectionFailure("PROTOCOL", "sent"));
     else this.#receiveResult(message, request);
@@ -302,4 +315,16 @@ export class WebSocketSession implements IdleSession {
       else request.resolve(warning ? answers.map((one) => ({ ...one, warning })) : answers);
     }
   }
+}
+
+function writeStatement(
+  wire: DriverConnection,
+  { text, params }: EncodedStatement,
+  portal: string,
+  rows: number,
+): void {
+  wire.parse({ text });
+  wire.bind({ portal, values: params });
+  wire.describe({ type: "P", name: portal });
+  wire.execute({ portal, rows });
 }

@@ -6,6 +6,8 @@
  */
 
 import type postgres from "postgres";
+import { zoneSetBy } from "../../shared/postgres/sql/zone-settings.ts";
+import { timeZoneOf, UTC } from "../../shared/postgres/types/time-zone.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
@@ -86,6 +88,8 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
   readonly #settings: LocalSettings;
   /** The settings that the server has reported. */
   readonly #reported = new Map<string, string>();
+  /** The settings of the rows that are being read. */
+  readonly #output = { dateStyle: undefined as string | undefined, timeZone: UTC };
   readonly #prepared = new Set<string>();
   #session: postgres.Sql | undefined;
   /** The session's backend process. `undefined` behind a pooler, or if the server does not reveal it. */
@@ -107,14 +111,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     const { target, timeoutMs, memory } = parts;
     const reported = this.#reported;
     this.#parts = parts;
-    this.#values = new ValueConverter(target.options, {
-      get dateStyle() {
-        return reported.get("DateStyle");
-      },
-      get timeZone() {
-        return reported.get("TimeZone");
-      },
-    });
+    this.#values = new ValueConverter(target.options, this.#output);
     this.#instance = newInstance(target, {
       ...this.#values.options,
       connect_timeout: target.options.connect_timeout ?? timeoutMs / 1000,
@@ -124,6 +121,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       },
       onparameter: (name: string, value: string) => {
         reported.set(name, value);
+        if (name === "DateStyle") this.#output.dateStyle = value;
         ignoreErrors(() => target.options.onparameter?.(name, value));
       },
       onnotice: (notice: postgres.Notice) => this.#handleNotice(notice),
@@ -305,14 +303,17 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
 
   async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
     const { prepare, raw = false, limit } = options;
-    const parameters = this.#values.parameters(this.#instance, text, params, options);
+    this.#output.timeZone = timeZoneOf(this.#reported.get("TimeZone"));
+    const sent = this.#values.begin(text, params, options);
+    const parameters = this.#values.parameters(this.#instance, sent, options);
+    this.#output.timeZone = zoneSetBy(text, params) ?? this.#output.timeZone;
     if (this.#values.hasListItems && !this.#hasLookedUp) {
       await this.#lookUp(0);
       return await this.#run(text, params, options);
     }
     const mustBeFresh = this.#isCached && options.mayBeOld !== true;
     const queryOptions = {
-      prepare: !mustBeFresh && this.#shouldPrepare(text, options),
+      prepare: !mustBeFresh && this.#shouldPrepare(sent.text, options),
       simple: !prepare && params.length === 0,
     };
     let answer: Answer;
@@ -320,7 +321,11 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     this.#warning = undefined;
     try {
       const result = await this.#send((sql) => {
-        const query = sql.unsafe(mustBeFresh ? uncacheable(text) : text, parameters, queryOptions);
+        const query = sql.unsafe(
+          mustBeFresh ? uncacheable(sent.text) : sent.text,
+          parameters,
+          queryOptions,
+        );
         const rows = raw || this.#values.notesTexts ? query.raw() : query.values();
         return limit === undefined ? rows : rows.forEach((values: unknown, ofResult: unknown) => {
           try {

@@ -8,6 +8,7 @@
 
 import type postgres from "postgres";
 import type { Failure } from "../../../src/model/failure.ts";
+import { JsonValue } from "../../../src/model/values/json-value.ts";
 import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 import { hasMethod } from "../../../src/model/values/parameter-rule.ts";
 import type {
@@ -23,19 +24,21 @@ import { ARRAY_IN_LIST } from "../../shared/postgres/sql/in-lists.ts";
 import { answerOf } from "../../shared/postgres/protocol/answer.ts";
 import { clientFailure } from "../../shared/postgres/protocol/failure.ts";
 import { parameterProblem } from "../../shared/postgres/protocol/unsendable.ts";
-import { BUILT_IN } from "../../shared/postgres/types/codecs.ts";
+import { BUILT_IN, isDocumentText } from "../../shared/postgres/types/codecs.ts";
 import type { OutputSettings } from "../../shared/postgres/types/date-styles.ts";
 import { riskOfUnknownType } from "../../shared/postgres/types/domains.ts";
 import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 import { type CustomType, TypeMap } from "../../shared/postgres/types/type-map.ts";
-import { ELEMENT_TYPES, isUserDefinedType } from "../../shared/postgres/types/type-oids.ts";
+import { ELEMENT_TYPES, isJson, isUserDefinedType } from "../../shared/postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../shared/postgres/types/typed-value.ts";
 import { parameterText, valueText } from "../../shared/postgres/types/value-text.ts";
 import { type ResultLimit, type RowFilter, UnreadValue } from "../../../src/model/result-limit.ts";
 import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
-import { formatOf } from "../../shared/postgres/types/stored-rows.ts";
+import { formatOf } from "../../shared/postgres/types/stored-format.ts";
+import { withDates } from "../../shared/postgres/sql/date-parameters.ts";
+import type { BoundText } from "../../../src/model/transaction.ts";
 import {
   readTransform,
   type Transform,
@@ -145,7 +148,7 @@ export class ValueConverter {
     // transform after building the row objects.
     const { row: _, ...others } = transform;
     this.#transform = transformOf(options);
-    this.options = { types: all, transform: others };
+    this.options = { types: all, transform: { ...others, value: this.#transform.value } };
   }
 
   /** Gives postgres.js 3, which resolves no domain, a serializer for every user-defined type. */
@@ -158,17 +161,20 @@ export class ValueConverter {
     Object.setPrototypeOf(sql.options.serializers, new Proxy({}, { has, get }));
   }
 
-  /** Prepares the parameters of the next statement. Throws a `Failure` if they cannot be sent. */
+  /** Begins the next statement. Returns it as its format and its dates need it. */
+  begin(text: string, given: readonly unknown[], options: RunOptions): BoundText {
+    this.#format = options.limit?.values ?? options.values;
+    const params = this.#format?.prepare?.(text, given) ?? given;
+    this.codecs.sessionZone = this.codecs.settings.timeZone;
+    return withDates(text, params, this.codecs) ?? { text, params };
+  }
+
+  /** Prepares the parameters of that statement. Throws a `Failure` if they cannot be sent. */
   parameters(
     sql: postgres.Sql,
-    text: string,
-    given: readonly unknown[],
+    { text, params }: BoundText,
     options: RunOptions,
   ): postgres.Parameter[] {
-    this.#format = options.limit?.values ?? options.values;
-    const params = (this.#format?.prepare?.(text, given) ?? given).map((value) =>
-      this.codecs.inZone(value)
-    );
     const values = params.map(unwrapped);
     if (values.length > MAX_PARAMS) {
       throw parameterFailure(`There are more than ${MAX_PARAMS} parameters`);
@@ -189,6 +195,10 @@ export class ValueConverter {
         this.#listItems.add(copy);
         value = copy;
         this.hasListItems = true;
+      }
+      // The `sql.json()` of postgres.js holds a value, never a JSON text.
+      if (isJson(hint) && isDocumentText(value) && this.codecs.isBuiltIn(hint)) {
+        value = new JsonValue(JSON.stringify(value));
       }
       const sent = hint === 0 && isUntypedObject(value)
         ? this.#attempt(() => this.#wrap(value))
@@ -241,16 +251,16 @@ export class ValueConverter {
   /** Converts the driver's result for the last statement to an `Answer`. */
   answer(result: PostgresJsResult, warning: ServerWarning | undefined): Answer {
     const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
-    if (!this.#statement.raw) { for (const { type } of fields) this.codecs.noteColumn(type); }
     // `filter` drops holes: after a statement fails partway through its rows, postgres.js 3 returns the next result as
     // a sparse array.
     const rows = this.#kept?.result === result
       ? this.#kept.rows
       : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields, result));
     this.#kept = undefined;
+    const zone = this.codecs.inEffect(this.codecs.settings.timeZone);
     return answerOf({
       rows,
-      fields,
+      fields: this.#format?.describe?.(fields, zone.name) ?? fields,
       tag: [result.command, result.count].join(" ").trim(),
       warning,
     });
@@ -282,7 +292,9 @@ export class ValueConverter {
       columns.map((column, i) => this.#parse(texts[i] ?? null, column)),
       fields,
     );
-    this.#statement.rowTexts?.set(row, { texts, format: () => this.#formatOf(columns) });
+    const { dateStyle, timeZone } = this.codecs.settings;
+    const format = (): unknown => this.#formatOf(columns, { dateStyle, timeZone });
+    this.#statement.rowTexts?.set(row, { texts, format });
     return row;
   }
 
@@ -295,8 +307,8 @@ export class ValueConverter {
     return change ? change(value, column) : value;
   }
 
-  #formatOf(columns: readonly Column[]): unknown {
-    const { settings, ownTypes } = this.codecs;
+  #formatOf(columns: readonly Column[], settings: OutputSettings): unknown {
+    const { ownTypes } = this.codecs;
     return formatOf(columns, settings, (type) => {
       const { element, delimiter } = ownTypes.resolve(type);
       const isParsed = columns.some((one) => one.type === type && one.parser);
@@ -320,9 +332,8 @@ export class ValueConverter {
       return value;
     }
     const { codecs } = this;
-    if (typeof value === "object" && value !== null) {
-      if (this.#listItems.has(value) && codecs.joinsArray(value, oid)) this.#fail(ARRAY_IN_LIST);
-      codecs.noteParameter(value, oid);
+    if (codecs.joinsArray(value, oid) && this.#listItems.has(value as object)) {
+      this.#fail(ARRAY_IN_LIST);
     }
     return this.#attempt(() => valueText(codecs.encodeIn(this.#format, value, oid)));
   }

@@ -8,7 +8,12 @@ import type { Answer, Field } from "../../../src/model/result.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { answerOf } from "../../shared/postgres/protocol/answer.ts";
 import { unreadable } from "../../shared/postgres/protocol/failure.ts";
-import { type ArrayTypes, parsersOf, textsOf } from "../../shared/postgres/types/text-values.ts";
+import {
+  type ArrayTypes,
+  parsersOf,
+  textsOf,
+  type ZonedField,
+} from "../../shared/postgres/types/text-values.ts";
 import { invalidResponse, isResult } from "../../shared/fetch/no-response.ts";
 import type { RemoteTarget } from "./options.ts";
 import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
@@ -17,7 +22,7 @@ import { bytesOfHex } from "../../shared/web/hex.ts";
 
 /** The fields of a `ResultBody` that the connector needs. */
 interface RemoteResultJson {
-  readonly fields: readonly Field[];
+  readonly fields: readonly ZonedField[];
   readonly rows: readonly (readonly unknown[])[];
   readonly rowsAffected: number;
   readonly lastInsertId?: unknown;
@@ -46,7 +51,9 @@ export function answerFrom(
     const isPostgres = (json.dialect ?? dialect) === "postgres";
     let rows = textsOf(fields, json.rows);
     if (options.raw !== true) {
-      const parsers = isPostgres ? parsersOf(fields, timestamp, arrays) : fields.map(mysqlParserOf);
+      const parsers = isPostgres
+        ? parsersOf(json.fields, timestamp, arrays)
+        : fields.map(mysqlParserOf);
       const format = isPostgres ? options.limit?.values : undefined;
       rows = rows.map((texts) => {
         const row = newRow(options);

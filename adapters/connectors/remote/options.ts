@@ -32,7 +32,7 @@ export interface RemoteOptions {
   /**
    * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
    * process.
-   * @default a `timestamp` is stored in UTC, and read in the zone of the process
+   * @default a `timestamp` is in the zone that the API's own client uses, and a `date` is midnight in UTC
    */
   readonly timestamp?: "utc" | "local";
   /** Sends the HTTP requests. @default the global `fetch` */

@@ -6,8 +6,8 @@
 
 import { hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
-import { wordsIn } from "../../../src/statement/lexer.ts";
-import { usedOnce } from "../../shared/postgres/sql/untyped-statement.ts";
+import { withoutContext } from "../../shared/postgres/sql/untyped-statement.ts";
+import { MAX_DIMENSIONS } from "../../shared/postgres/types/arrays.ts";
 import { documentText } from "../../shared/postgres/types/codecs.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
 import { bytesIn, parameterText } from "../../shared/postgres/types/value-text.ts";
@@ -30,14 +30,24 @@ export function typedParameters(
       const column = { text: "", params: value[1] };
       return ["column", typedParameters(column, JSON.parse(text) as (string | null)[], hasZone)];
     }
-    if (Array.isArray(value)) return arrayParameter(value, text);
+    if (Array.isArray(value)) {
+      return !hasZone && areDates(value)
+        ? ["array", jsonOf(value), null, "dates"]
+        : arrayParameter(value, text);
+    }
     if (bytesIn(value) !== undefined) return ["bytes", text];
     if (hasMethod(value, "toPostgres") && !isDate(value)) return withDocument(value, text);
     // Elsewhere these stay undeclared, because a declared type is refused in places where its text is accepted.
     if (typeof value === "boolean" && needsType(i)) return value;
     if (typeof value === "bigint" && needsType(i)) return ["bigint", text];
-    return isDate(value) && !hasZone && needsType(i) ? ["date", value.toISOString()] : text;
+    if (!isDate(value) || hasZone) return text;
+    return needsType(i) ? ["date", value.toISOString()] : ["array", jsonOf(value), null, "dates"];
   });
+}
+
+function areDates(array: readonly unknown[]): boolean {
+  const items = array.flat(MAX_DIMENSIONS);
+  return items.some(isDate) && items.every((one) => one === null || isDate(one));
 }
 
 /** JSON suits every type, if the array's `text` can be made of it. */
@@ -60,29 +70,4 @@ function withDocument(value: unknown, text: string): TypedParameter {
     // Its text suits the other types.
   }
   return document === text ? text : ["array", JSON.stringify(text), document];
-}
-
-/** Functions that take any type. */
-const POLYMORPHIC = /^(?:jsonb?_build_(?:object|array)|to_jsonb?|concat|pg_typeof)$/;
-const ENDS_SELECT_LIST = /^(?:from|where|group|order)$/;
-
-/** The indexes of the parameters to which the statement gives no type: `select $1`, `to_json($1)`, `$1 - interval …`. */
-function withoutContext(statement: string): ReadonlySet<number> {
-  const words = wordsIn(statement);
-  const found: number[] = [];
-  // For each level of parentheses, whether its items may have any type.
-  const levels = [
-    words[0] === "select" && !words.some((word) => /^(?:union|intersect|except)$/.test(word)),
-  ];
-  for (const [i, word] of words.entries()) {
-    if (word === "(" || word === "[") levels.push(POLYMORPHIC.test(words[i - 1] ?? ""));
-    else if (word === ")" || word === "]") levels.pop();
-    else if (ENDS_SELECT_LIST.test(word)) levels.splice(-1, 1, false);
-    else if (/^\$\d/.test(word)) {
-      const around = `${words[i - 1]} ${words[i + 1] ?? ";"} ${words[i + 2]}`;
-      const isItem = levels.at(-1) === true && /^(?:select|[(,]) (?:as|from|[,);]) /.test(around);
-      if (isItem || / [+-] interval$/.test(around)) found.push(Number(word.slice(1)) - 1);
-    }
-  }
-  return new Set(found.filter(usedOnce(statement)));
 }

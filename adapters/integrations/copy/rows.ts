@@ -12,14 +12,15 @@ import type { RawRow } from "../../../src/model/result.ts";
 import { sql, type SqlFragment } from "../../../src/statement/sql-tag.ts";
 import { isSqlFragment, render } from "../../../src/statement/tag/fragment.ts";
 import type { RunInside } from "../../../src/streaming/host.ts";
+import { isDocumentText } from "../../shared/postgres/types/codecs.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
-import { writeIn } from "../../shared/postgres/types/timestamp-zone.ts";
+import { timeZoneOf, UTC } from "../../shared/postgres/types/time-zone.ts";
+import { asIfCast, writeIn } from "../../shared/postgres/types/timestamp-zone.ts";
 import type { TypeMap } from "../../shared/postgres/types/type-map.ts";
 import { TIMESTAMPTZ } from "../../shared/postgres/types/type-oids.ts";
 import { isAssignable, typeHint } from "../../shared/postgres/types/typed-value.ts";
 import { typeQuery, UserDefinedTypes } from "../../shared/postgres/types/user-defined-types.ts";
 import type { DataBuffer } from "./data-buffer.ts";
-import { LocalTime } from "./local-time.ts";
 
 /** The table and the columns that rows are copied into. */
 export interface CopyTable {
@@ -55,8 +56,7 @@ export class RowEncoder {
   readonly #table: string;
   readonly #columns: readonly string[];
   #types: readonly number[] = [];
-  #localTime = new LocalTime("");
-  #zone = "";
+  #zone = UTC;
   /** The user-defined types of the columns, and the connection's codecs with them. */
   #ownTypes = new UserDefinedTypes();
   #map: TypeMap | undefined;
@@ -98,8 +98,7 @@ export class RowEncoder {
     });
     const columnRows = rows as unknown[] as RawRow[];
     const types = new Map(columnRows.map(([name, type]) => [name, Number(type)]));
-    this.#zone = columnRows[0]?.[2] ?? "";
-    this.#localTime = new LocalTime(this.#zone);
+    this.#zone = timeZoneOf(columnRows[0]?.[2] ?? undefined);
     this.#types = this.#columns.map((column) => types.get(column) ?? 0);
     const ownTypes = this.#ownTypes = new UserDefinedTypes();
     const missing = (): number[] => this.#types.flatMap((type) => ownTypes.missingFor(type) ?? []);
@@ -119,6 +118,7 @@ export class RowEncoder {
    */
   write(row: unknown, types: TypeMap, data: DataBuffer): void {
     const map = this.#map ??= types.with(this.#ownTypes);
+    map.sessionZone = this.#zone;
     const columns = this.#columns;
     const isList = Array.isArray(row);
     this.#count++;
@@ -138,6 +138,8 @@ export class RowEncoder {
           ? "no value (for NULL, give null)"
           : isDate(value)
           ? "a Date that is invalid, does not fit the type, or needs a session's time zone with an IANA name,"
+          : [value].flat().some(isDocumentText)
+          ? "the JSON text of an object or array (pass the value itself, or sql.json(text) for a JSON string)"
           : `a value of type ${typeof value} that cannot be written`;
         throw this.#refusal(`has ${what} for the column "${columns[i]}"`);
       }
@@ -156,9 +158,10 @@ export class RowEncoder {
       if (!isAssignable(typeHint(value), type) || flawOf(value) !== undefined) {
         return false;
       }
+      // A parameter would be cast from `timestamptz`, but COPY applies no cast.
       if (isDate(value) && type !== TIMESTAMPTZ) {
-        map.noteParameter(value, type, this.#zone);
-        return writeText(map.zone ? writeIn(map.zone, value) : this.#localTime.text(value), data);
+        if (map.option) return writeText(writeIn(map.option, value), data);
+        value = asIfCast(value, this.#zone);
       }
     }
     const encoded = map.encode(value, type);

@@ -19,7 +19,8 @@ import {
   withCache,
 } from "./config.ts";
 import { pgCodecs } from "./pg-codecs.ts";
-import { encodeWithUtc, readingUtc } from "./pg-dates.ts";
+import { encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
+import { readingUtc } from "./pg-dates.ts";
 import { DATES_AS_TEXT, type HoldfastPgResultHKT, pgRows, pgValues } from "./pg-result.ts";
 import { exportOf, isV1 } from "./release.ts";
 import type { ByRelease, ExportOf, NoSchema, Schema } from "./release.ts";
@@ -31,7 +32,8 @@ const PgSession = /* @__PURE__ */ sessionClass({
   transactionNames: ["PgTransaction", "PgAsyncTransaction"],
   extraTransactionArgs: [],
   options: /* @__PURE__ */ rawOptions("exceptDates"),
-  parameters: (params) => parametersOf(params, encodeWithUtc),
+  // Drizzle's columns store UTC, so a `Date` of a template or a placeholder is written in UTC too.
+  parameters: (params) => parametersOf(params, encodeInUtc),
   convertResult(result, method, [, mode, , mapper], client) {
     // Drizzle's own drivers leave parsing to their client and its `types` only in 1.x, and only for a result that is not
     // mapped to declared columns.

@@ -10,11 +10,9 @@ import { columnValues } from "../postgres/sql/column-values.ts";
 import { jsonParameters, usedOnce } from "../postgres/sql/untyped-statement.ts";
 import { readArray, writeArray } from "../postgres/types/arrays.ts";
 import { isoText } from "../postgres/types/date-styles.ts";
-import { DAY_MS, readInstant, readUtc } from "../postgres/types/dates.ts";
+import { DAY_MS, readUtc } from "../postgres/types/dates.ts";
 import { isDate } from "../postgres/types/is-date.ts";
 import {
-  BYTEA,
-  DATE,
   DATE_TYPES,
   ELEMENT_TYPES,
   FLOAT8,
@@ -24,7 +22,6 @@ import {
 import { knownText } from "../postgres/types/value-text.ts";
 import { parseExactly } from "../web/exact-json.ts";
 import { UnreadValue } from "../../../src/model/result-limit.ts";
-import { isHexText } from "../web/hex.ts";
 
 const FLOAT4 = 700;
 
@@ -64,7 +61,6 @@ export const JSON_FORMAT: ValueFormat = {
 };
 
 function inputText(value: unknown, type: number): string | undefined {
-  if (type === BYTEA) return isHexText(value) ? value : undefined;
   return Object.is(value, -0) && (type === FLOAT4 || type === FLOAT8) ? "-0" : undefined;
 }
 
@@ -133,8 +129,7 @@ function exactValue(value: unknown, text: unknown, type: number): unknown {
  * offset: the text then is the same instant as the `Date`, and has the stored time for PostgreSQL, which ignores the offset.
  */
 function exactDate(date: Date, text: string, type: number): string {
-  const read = type === DATE ? readInstant : readUtc;
-  const stored = type === TIMESTAMPTZ ? date : new Date(read(isoText(text, undefined)));
+  const stored = type === TIMESTAMPTZ ? date : new Date(readUtc(isoText(text, undefined)));
   // PostgreSQL has later years than a `Date`.
   if (Number.isNaN(stored.getTime())) return text;
   const microseconds = /:\d\d\.\d{3}(\d+)/.exec(text)?.[1]?.padEnd(3, "0") ?? "";

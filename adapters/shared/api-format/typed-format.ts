@@ -20,7 +20,11 @@ import {
   TIMESTAMPTZ,
 } from "../postgres/types/type-oids.ts";
 import { hexOf, parameterText } from "../postgres/types/value-text.ts";
-import { packColumn } from "../../../src/model/values/packed-column.ts";
+import { withoutContext } from "../postgres/sql/untyped-statement.ts";
+import { writeInstant } from "../postgres/types/dates.ts";
+import { timeZoneOf } from "../postgres/types/time-zone.ts";
+import { isTimestamp, UndeclaredTime, writeFor } from "../postgres/types/timestamp-zone.ts";
+import { isPackedColumn, packColumn } from "../../../src/model/values/packed-column.ts";
 import { bytesOfHex, isHexText } from "../web/hex.ts";
 import { parseJson } from "../web/exact-json.ts";
 
@@ -30,22 +34,50 @@ type TextWithDocument = string & { readonly document: string };
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
   name: "typed",
-  encode(value, type) {
+  prepare: withUndeclaredDates,
+  encode(value, type, _declared, zone) {
     if (value instanceof Uint8Array) return type === BYTEA ? hexOf(value) : undefined;
-    if (!Array.isArray(value)) return value === null ? undefined : inputText(value, type);
+    const textOf = (one: unknown, oneType: number): string =>
+      DATE_TYPES.includes(oneType) && isTime(one)
+        ? writeFor(oneType, new Date(one), timeZoneOf(zone))
+        : inputText(one, oneType);
+    if (!Array.isArray(value)) return value === null ? undefined : textOf(value, type);
     const element = ELEMENT_TYPES.get(type);
     if (element === undefined) return isJson(type) ? JSON.stringify(value) : undefined;
-    return writeArray(value, (one) => inputText(one, element), delimiterOf(element));
+    return writeArray(value, (one) => textOf(one, element), delimiterOf(element));
   },
+  describe: (fields, timeZone) =>
+    fields.some(isTimestamp)
+      ? fields.map((one) => isTimestamp(one) ? { ...one, timeZone } : one)
+      : fields,
 };
+
+/** A declared `timestamptz` is refused in places where its text is accepted, so it stays only where nothing gives a type. */
+function withUndeclaredDates(text: string, params: readonly unknown[]): readonly unknown[] {
+  const undeclared = (one: unknown): unknown =>
+    one instanceof Date ? new UndeclaredTime(one, () => writeInstant(one)) : one;
+  let open: ReadonlySet<number> | undefined;
+  return params.map((value, i) => {
+    if (isPackedColumn(value)) return packColumn(value[1].map(undeclared));
+    return value instanceof Date && !(open ??= withoutContext(text)).has(i)
+      ? undeclared(value)
+      : value;
+  });
+}
 
 /** The value of a `TypedParameter`. Throws if it is malformed. */
 export function readTyped(given: unknown): unknown {
   if (!Array.isArray(given)) return given;
-  const [kind, content, document] = given as unknown[];
+  const [kind, content, document, elements] = given as unknown[];
   if (kind === "column" && Array.isArray(content)) return packColumn(content.map(readTyped));
   if (kind === "bytes" && isHexText(content)) return bytesOfHex(content);
   if (typeof content === "string") {
+    if (kind === "array" && elements === "dates") {
+      return JSON.parse(
+        content,
+        (_, one: unknown) => typeof one === "string" ? new Date(one) : one,
+      );
+    }
     if (kind === "array") {
       const value: unknown = JSON.parse(content);
       if (typeof value !== "string" || typeof document !== "string") return value;
@@ -63,6 +95,11 @@ export function readTyped(given: unknown): unknown {
 /** A number such as 20260131, which PostgreSQL reads as a day. Other numbers are milliseconds. */
 const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
 
+/** Whether it is a `Date` or its milliseconds. */
+function isTime(value: unknown): value is Date | number {
+  return value instanceof Date || Number.isFinite(value) && !DAY.test(String(value));
+}
+
 function inputText(value: unknown, type: number): string {
   if (value instanceof String) {
     return isJson(type) ? (value as TextWithDocument).document : inputText(String(value), type);
@@ -72,12 +109,11 @@ function inputText(value: unknown, type: number): string {
   return String(parameterText(DATE_TYPES.includes(type) ? asDate(value, type) : value));
 }
 
-/** As the driver's codec, for the values that `readTyped` returns. */
-function asDate(value: unknown, type: number): Date | string {
-  if (value instanceof Date) return value;
+/** As the driver's codec, for a value of `readTyped` that is no time. */
+function asDate(value: unknown, type: number): string {
   if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
   if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
-  return Math.abs(value) === Infinity ? String(value) : new Date(value);
+  return String(value);
 }
 
 /** Whether a value is a string that holds a JSON document. */

@@ -13,4 +13,6 @@ export type TypedParameter =
   | readonly ["array" | "bigint" | "bytes" | "date" | "number", string]
   // A text as a JSON string, and what a JSON column gets instead. Earlier servers read only the text.
   | readonly ["array", text: string, document: string]
+  // A `Date` or an array of them, which the server writes in its session's zone. Earlier servers read only the JSON.
+  | readonly ["array", json: string, document: null, kind: "dates"]
   | readonly ["column", readonly TypedParameter[]];

@@ -16,6 +16,7 @@ import {
   jsonOf,
   kindOf,
 } from "../../../src/model/values/parameter-rule.ts";
+import { isJsonValue } from "../../../src/model/values/json-value.ts";
 import { clientFailure } from "../postgres/protocol/failure.ts";
 import { isDate } from "../postgres/types/is-date.ts";
 import { hexOf } from "../web/hex.ts";
@@ -75,6 +76,8 @@ function scalarLiteral(value: unknown, parameterNumber: number): string {
 }
 
 function objectLiteral(value: object, parameterNumber: number): string {
+  // A plain string would be a JSON string in a comparison, or in `json_set`.
+  if (isJsonValue(value)) return `json_extract(${stringLiteral(value.text)}, '$')`;
   // MySQL would read the text of a boxed `NaN` as 0.
   if (value instanceof Number) return `'${literalOf(Number(value), parameterNumber)}'`;
   if (isDate(value)) return `'${formatDate(value, parameterNumber)}'`;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { ExactNumber } from "../../model/values/exact-number.ts";
 import { hexOf } from "../../model/values/spelling.ts";
 import { digestV1 } from "./fingerprint-v1.ts";
 
@@ -23,6 +24,8 @@ function written(value: unknown, depth: number): string | undefined {
   }
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value ?? null);
+  // Rounded, as in stored digests, and as in a request that `JSON.parse` has read.
+  if (value instanceof ExactNumber) return written(Number(value), depth);
   const bytes = bytesIn(value);
   if (bytes) return `x${hexOf(bytes)}`;
   const { toJSON } = value as { toJSON?: () => unknown }; // checked below

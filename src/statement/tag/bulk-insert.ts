@@ -153,7 +153,8 @@ function typed(value: unknown, typedNull: SqlFragment): SqlFragment {
 
 /**
  * A value for `json_populate_record`. A JSON column would store the text as a string, so it is parsed. An instant for a
- * column of another type is written in the session's time zone, as a cast from `timestamptz` does.
+ * column of another type is written in the session's time zone, as a cast from `timestamptz` does, except that midnight
+ * in UTC is that day.
  */
 function inputJson({ name, typedNull }: Column): SqlFragment {
   const type = sql`pg_typeof(coalesce(${typedNull}, null))`;
@@ -161,6 +162,7 @@ function inputJson({ name, typedNull }: Column): SqlFragment {
   return sql`case when ${type} in ('json'::regtype, 'jsonb'::regtype) then (${sent} #>> '{}')::json
 when ascii(${sent}::text) <> ascii('[') then ${sent}
 when ${type} = 'timestamptz'::regtype then ${sent} -> 0
+when ${type} = 'date'::regtype and strpos(${sent} ->> 0, 'T00:00:00.000Z') > 0 then ${sent} -> 0
 else to_json((${sent} ->> 0)::timestamptz::text) end as ${name}`;
 }
 

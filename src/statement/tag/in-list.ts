@@ -9,6 +9,7 @@ import { UsageError } from "../../errors.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { tokenize } from "../lexer.ts";
 import { wordsOf } from "../span.ts";
+import { ExactNumber } from "../../model/values/exact-number.ts";
 import { join, raw } from "./compose.ts";
 import {
   isSqlFragment,
@@ -126,5 +127,5 @@ const TAKE_NULL = ["coalesce", "ifnull", "array"];
 /** Whether a value means the same in an array. A `Date` does not: only as a parameter of its own is it a `timestamptz`. */
 function isArrayElement(value: unknown): boolean {
   if (typeof value !== "object") return value !== undefined;
-  return value === null || value instanceof Uint8Array;
+  return value === null || value instanceof Uint8Array || value instanceof ExactNumber;
 }

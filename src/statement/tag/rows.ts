@@ -176,7 +176,7 @@ function forMysql(value: unknown): unknown {
     return Array.isArray(value) ? jsonOf(value) : value;
   } catch {
     throw new UsageError(
-      "An array for a MySQL column is sent as JSON, which holds only plain data: no bigint, Map, Set, promise, fragment or circular reference",
+      "An array for a MySQL column is sent as JSON, which holds only plain data: no Map, Set, promise, fragment or circular reference",
     );
   }
 }

@@ -237,7 +237,6 @@ describe("endpoints that differ in a value option", () => {
       own({ types: { bigint: BIGINT } }),
       atNeon({ types: { getTypeParser: () => BigInt } }),
     ]],
-    ["Neon's default", () => [atNeon({ timestamp: "local" }), atNeon()]],
     ["the defaults of two drivers", () => [own(), atNeon()]],
     [
       "PlanetScale's default",

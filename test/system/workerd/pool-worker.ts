@@ -11,6 +11,7 @@ import {
   type PooledConnector,
 } from "../../../adapters/integrations/cloudflare/mod.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { ExactNumber, sql } from "../../../mod.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import type { PoolDeed } from "./pool-orders.ts";
 
@@ -121,6 +122,8 @@ async function carryOut(deed: PoolDeed, env: Env, ctx: ExecutionContext): Promis
         date: () => new Date(86_400_000),
         bytes: () => new Uint8Array([0, 255]),
         big: () => 2n ** 60n,
+        json: () => sql.json("[1]"),
+        exact: () => ({ id: new ExactNumber("9007199254740993"), none: sql.json(null) }),
         function: () => ({ toJSON: () => "x" }),
         instance: () => new URL("http://place"),
         huge: () => "x".repeat(33 * 1024 * 1024),

@@ -112,6 +112,12 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
   test.each([
     ["date", "select $1::timestamptz as v", /^object Fri Jan 02 1970/],
     ["bytes", "select $1::bytea as v", /^object 0,255$/],
+    ["json", "select $1::jsonb as v", /^string \[1]$/],
+    [
+      "exact",
+      "select $1::jsonb -> 'id' as v where $1::jsonb -> 'none' = 'null'",
+      /^object 9007199254740993$/,
+    ],
     ["big", "select $1::int8 as v", /^string 1152921504606846976$/],
   ])("a %s value round-trips", async (value, text, expected) => {
     const { value: row, error } = await order({ do: "values", text, value });

@@ -415,6 +415,7 @@ export class Pipeline {
     if (this.#error || !request) return;
     if (step.result && !step.isSimple) throw malformed();
     step.complete(tag, this.#warning);
+    if (step.hasDeferred || step.format) step.noteZone(this.parts.types);
     this.#warning = undefined;
     if (request.next + 1 < request.end) this.#setStep(request.steps[++request.next]);
     else if (request.defersSync) this.writes.sync().flush();
@@ -460,7 +461,7 @@ export class Pipeline {
     this.#request = request;
     if (this.#isPaused) this.#resume();
     this.#isAnswering = false;
-    this.#error = this.#warning = undefined;
+    this.#error = this.#warning = this.status.unreportedZone = undefined;
     this.#setStep(request?.steps[request.next]);
     if (request) return;
     this.last = undefined;
@@ -470,6 +471,7 @@ export class Pipeline {
   #setStep(step: Step | undefined): void {
     this.#step = step;
     this.#isLimited ||= step?.options.limit !== undefined;
+    if (step?.ownZone) this.status.unreportedZone = step.ownZone;
     // The server reports a new DateStyle or TimeZone only at a Sync. Under a shared Sync an earlier request may have
     // changed them, so a reported ISO style is not trusted: a non-ISO date could only come from such a change.
     this.status.isOutputChanging = step?.outputChange === "style" ||

@@ -9,7 +9,8 @@ import type { Connection } from "../../../../src/ports/connector.ts";
 import { TRACKED } from "../../../shared/postgres/admin/local-settings.ts";
 import { SUPAVISOR } from "../../../shared/postgres/connecting/supavisor.ts";
 import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
-import { type OutputSettings, UTC_ZONE } from "../../../shared/postgres/types/date-styles.ts";
+import type { OutputSettings } from "../../../shared/postgres/types/date-styles.ts";
+import { type TimeZone, timeZoneOf, UTC } from "../../../shared/postgres/types/time-zone.ts";
 
 /**
  * PgBouncer does not identify itself, so it is recognised by the order of its ParameterStatus messages: first the
@@ -41,8 +42,10 @@ export class SessionStatus implements OutputSettings {
    * `whole`, and are discarded otherwise.
    */
   pipelining: "whole" | "split" | "unknown" = "whole";
-  /** Whether the session's time zone is UTC. */
-  isUtc = false;
+  /** The `TimeZone` that the server reported last. Before the login's report, that of the last login is assumed. */
+  reportedZone: TimeZone;
+  /** The zone that the request whose response is being read has set, and that the server has not reported yet. */
+  unreportedZone: TimeZone | undefined;
   /** The `DateStyle` that the server reported last is ISO. */
   isIso = false;
   /** `DateStyle` or `TimeZone` may have been set since the last Sync. The server reports them only at the next Sync. */
@@ -51,7 +54,8 @@ export class SessionStatus implements OutputSettings {
   /** The `TRACKED` settings, by their names in lower case. */
   readonly parameters: Map<string, string> = new Map();
 
-  constructor(isHyperdrive: boolean) {
+  constructor(isHyperdrive: boolean, assumedZone: TimeZone = UTC) {
+    this.reportedZone = assumedZone;
     this.isPooled = isHyperdrive;
     this.sentToProxy = isHyperdrive ? "nothing" : undefined;
   }
@@ -84,8 +88,9 @@ export class SessionStatus implements OutputSettings {
     return this.isOutputChanging ? undefined : this.parameters.get("datestyle");
   }
 
-  get timeZone(): string | undefined {
-    return this.isOutputChanging ? "" : this.parameters.get("timezone");
+  /** The zone of the rows that are being read. */
+  get timeZone(): TimeZone {
+    return this.unreportedZone ?? this.reportedZone;
   }
 
   get isUtf8(): boolean {
@@ -114,7 +119,7 @@ export class SessionStatus implements OutputSettings {
     if (name === "in_hot_standby") this.reportedRole = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");
-    if (name === "TimeZone") this.isUtc = UTC_ZONE.test(value);
+    if (name === "TimeZone") this.reportedZone = timeZoneOf(value);
     if (TRACKED.test(name)) this.parameters.set(name.toLowerCase(), value);
   }
 }

@@ -27,6 +27,8 @@ import type {
   RowSource,
 } from "../../../shared/postgres/types/row-decoder.ts";
 import { MIN_BINARY_FLOATS } from "../../../shared/postgres/types/rows/float-digits.ts";
+import type { TimeZone } from "../../../shared/postgres/types/time-zone.ts";
+import type { TypeMap } from "../../../shared/postgres/types/type-map.ts";
 import type { SessionStatus } from "./session-status.ts";
 import type { OutputChange } from "../../../shared/postgres/sql/text-facts.ts";
 import type { Plan } from "./statements/plan.ts";
@@ -58,7 +60,7 @@ export const COMMAND: RunOptions = {
  * allocates later ones in the old generation (pretenuring), where collecting them costs more.
  */
 export class Step implements RowSource {
-  readonly text: string;
+  text: string;
   params: readonly unknown[];
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
@@ -76,6 +78,12 @@ export class Step implements RowSource {
   source: RowSource;
   decoder: RowDecoder | undefined;
   outputChange: OutputChange;
+  /** The zone for which its parameters were encoded, if that was before the login has reported one. */
+  assumedZone: TimeZone | undefined;
+  /** The zone that its text or its session's settings set, unless the server has reported it already. */
+  ownZone: TimeZone | undefined;
+  /** The zone of its deferred rows. */
+  rowZone: TimeZone | undefined;
   /** The parameter types from the ParameterDescription, if the plan has a statement to keep them for. */
   types: readonly number[] | undefined;
   isBound = false;
@@ -252,6 +260,17 @@ export class Step implements RowSource {
     const read = messages.map((message) => this.#read(decoder, message, 0, message.length) as Row);
     result.rows = this.#filter ? read.filter(Boolean) : read;
     result.deferred = undefined;
+  }
+
+  /** Records the time zone of the last result, which the next statement may change. */
+  noteZone(types: TypeMap): void {
+    const { result, format } = this, { timeZone } = types.settings;
+    this.rowZone = timeZone;
+    if (!result || !format?.describe) return;
+    this.result = {
+      ...result,
+      fields: format.describe(result.fields, types.inEffect(timeZone).name),
+    };
   }
 
   /** A hook for steps that decode lazily. Called after the last row, before the date format can change. */

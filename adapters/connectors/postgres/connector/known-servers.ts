@@ -8,6 +8,7 @@
 import type { Failure } from "../../../../src/model/failure.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
+import type { TimeZone } from "../../../shared/postgres/types/time-zone.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../../../shared/postgres/protocol/failure.ts";
 import { evictOldest } from "../../../shared/postgres/protocol/evict-oldest.ts";
@@ -23,6 +24,8 @@ export interface KnownServer {
   /** The cached parameter types of statements, by SQL text. */
   readonly statements: TextCache<Description>;
   readonly recentReport: RecentReport;
+  /** The `TimeZone` of the last login, assumed for reads that are sent with the next one. */
+  readonly lastLogin: { zone?: TimeZone };
 }
 
 const servers = new Map<string, KnownServer>();
@@ -33,6 +36,7 @@ export function knownServer(target: Target): KnownServer {
     logins: new LoginHistory(),
     statements: new TextCache(),
     recentReport: new RecentReport(),
+    lastLogin: {},
   };
   // The entry is shared only if the user is known in advance: for another user, the same SQL may name other tables.
   const { hyperdrive, credentials, user } = target;

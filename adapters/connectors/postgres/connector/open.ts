@@ -58,6 +58,7 @@ export function opener(
           descriptions: descriptions ?? new Descriptions(),
           ownTypes,
           recentReport: known.recentReport,
+          lastLogin: known.lastLogin,
         });
         socket.on("data", deadline.onProgress);
         deadline.onExpiry((failure) => opened.end(failure));

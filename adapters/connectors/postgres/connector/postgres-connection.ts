@@ -50,6 +50,7 @@ import { ignoreErrors } from "../../../shared/web/ignore-errors.ts";
 import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
 import { RowDecoders } from "../../../shared/postgres/types/row-decoder.ts";
+import type { TimeZone } from "../../../shared/postgres/types/time-zone.ts";
 import type { RecentReport } from "./recent-report.ts";
 
 /** The dependencies that a connection gets from its connector. */
@@ -63,6 +64,7 @@ export interface ConnectionParts {
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
   readonly recentReport: RecentReport;
+  readonly lastLogin: { zone?: TimeZone };
 }
 
 /** A script is a simple query that runs once, on the server, whatever its caller says of it. */
@@ -97,7 +99,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     }, parts);
     const { target, ownTypes } = this.#parts = parts;
     const isHyperdrive = target.hyperdrive !== undefined;
-    const status = new SessionStatus(isHyperdrive);
+    const status = new SessionStatus(isHyperdrive, parts.lastLogin.zone);
     const types = new TypeMap(target.types, status, target.timestamp, ownTypes);
     this.#pipeline = new Pipeline({
       ...parts,
@@ -213,6 +215,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const parts = { ...this.#parts, pooler: descriptions, extraQuery };
     const process = await startUp(pipeline, parts, pipelining);
     descriptions.dateStyle = pipeline.status.dateStyle;
+    this.#parts.lastLogin.zone = pipeline.status.reportedZone;
     if (!pipeline.status.isPooled) this.replication = new PgReplication(this.runQuery);
     if (process) {
       this.backend = new PgBackend(this.runOptionalQuery, process, () => pipeline.received);

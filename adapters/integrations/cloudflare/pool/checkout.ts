@@ -9,7 +9,7 @@ import type { Row, ValueFormat } from "../../../../src/model/result.ts";
 import { replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import type { RunOptions } from "../../../../src/ports/connector.ts";
 import { asFailure, type PoolProxyClient } from "../../../../src/entries/create-pool-proxy.ts";
-import { plainCopyOf } from "./cloneable.ts";
+import { fromCloneable, plainCopyOf } from "./cloneable.ts";
 import {
   factsOf,
   type LivenessCallback,
@@ -75,7 +75,7 @@ export function createCheckout(
   ): Promise<StatementReply> => {
     const timer = setTimeout(watchCaller, WATCH_AFTER_MS);
     const done = await outcomeOf(async () => {
-      const result = await client().run(text, replaceExactNumbers(params), {
+      const result = await client().run(text, fromCloneable(params), {
         ...options,
         values: format && FORMATS[format],
       });

@@ -6,11 +6,15 @@
  * @module
  */
 
-import { ExactNumber } from "../../../../src/model/values/exact-number.ts";
+import { asExactNumber, ExactNumber } from "../../../../src/model/values/exact-number.ts";
+import { isJsonValue, JsonValue } from "../../../../src/model/values/json-value.ts";
 import { nonValueOf } from "../../../../src/model/values/parameter-rule.ts";
 
 /** Values nested deeper than this are refused, which also stops the recursion on circular values. */
 const MAX_DEPTH = 100;
+
+/** The key of the `Map` in which RPC carries an `sql.json()`. A pool object of an older version refuses any `Map`. */
+const JSON_TEXT = "holdfast.json";
 
 /**
  * Returns false if the value contains something that is no data, or is nested too deeply. A fragment would lose its mark
@@ -40,6 +44,21 @@ export function toCloneable(value: unknown): unknown {
   return copyOnce(value, new Map());
 }
 
+/** The reverse of `toCloneable`. It changes arrays and plain objects in place. */
+export function fromCloneable(params: readonly unknown[]): readonly unknown[] {
+  const holders = new Set<object>([params]);
+  for (const holder of holders) {
+    for (const [key, value] of Object.entries(holder) as [string, unknown][]) {
+      if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue;
+      const text: unknown = value instanceof Map ? value.get(JSON_TEXT) : undefined;
+      const original = typeof text === "string" ? new JsonValue(text) : asExactNumber(value);
+      if (original === undefined) holders.add(value);
+      else Reflect.set(holder, key, original);
+    }
+  }
+  return params;
+}
+
 /** The form in which RPC carries the number. `replaceExactNumbers` gives it its class again. */
 export function plainCopyOf(number: ExactNumber): object {
   return Object.fromEntries(Object.entries(number));
@@ -59,6 +78,7 @@ function copyOnce(value: unknown, copies: Map<object, unknown>): unknown {
 function copyOf(value: object, copies: Map<object, unknown>): unknown {
   if (Array.isArray(value)) return value.map((one) => copyOnce(one, copies));
   if (value instanceof ExactNumber) return plainCopyOf(value);
+  if (isJsonValue(value)) return new Map([[JSON_TEXT, value.text]]);
   const prototype: unknown = Object.getPrototypeOf(value);
   // A class instance is left unchanged: the runtime clones or rejects it.
   if (prototype !== null && prototype !== Object.prototype) return value;

@@ -8,8 +8,7 @@
 
 import { UsageError } from "../../../../mod.ts";
 import { quietly } from "../../../../src/model/quietly.ts";
-import { readArray } from "../../../shared/postgres/types/arrays.ts";
-import { DATE_TYPES, ELEMENT_TYPES } from "../../../shared/postgres/types/type-oids.ts";
+import { DATE_TYPES, ELEMENT_TYPES, isJson } from "../../../shared/postgres/types/type-oids.ts";
 import {
   DRIZZLE_TEXT_TYPES,
   PARSERS,
@@ -26,21 +25,16 @@ interface PackageTypes {
   setTypeParser(type: number, parse: Parser): void;
 }
 
-const readJsonArray = (text: string): unknown => readArray(text, JSON.parse);
-
-/** Unlike holdfast, the driver rounds a JSON value that is one large number, and leaves `"char"[]` and `name[]` texts. */
+/** Unlike holdfast, the driver leaves `"char"[]` and `name[]` texts. */
 const DEFAULT_PARSERS: Readonly<Record<number, PgColumnParser>> = {
   ...PARSERS,
-  114: JSON.parse,
-  3802: JSON.parse,
-  199: readJsonArray,
-  3807: readJsonArray,
   1002: undefined,
   1003: undefined,
 };
 
 /** `01.03.2026` or `Sun Mar 01 …`, also in an array. The package reads these as `null`. */
 const OTHER_DATE_STYLE = /(?:^|[{,"])(?:\d\d[/.-]|[A-Z][a-z]{2} )/;
+const LARGE_INTEGER = /\d{16}/;
 const COMMONJS_FILE = /[\\/]@neondatabase[\\/]serverless[\\/]index\.js$/;
 const NUMERIC_ARRAY = 1231;
 
@@ -76,10 +70,14 @@ export const types: CustomTypesConfig & {
   getTypeParser(type) {
     const own = ownParsers.get(type) ?? DEFAULT_PARSERS[type] ?? String;
     const ofDrizzle = copies.find(hasDrizzlesParsers);
-    const parse = (ofDrizzle ?? copies[0])?.getTypeParser(type) ?? own;
-    if (ofDrizzle || parse === own || !DATE_TYPES.includes(ELEMENT_TYPES.get(type) ?? type)) {
-      return parse;
+    const copy = ofDrizzle ?? copies[0], element = ELEMENT_TYPES.get(type) ?? type;
+    const parse = copy?.getTypeParser(type) ?? own;
+    if (parse === own) return parse;
+    // The package's default is `JSON.parse.bind(JSON)`, which rounds large integers.
+    if (isJson(element) && copy?.getTypeParser(element).name === "bound parse") {
+      return (text: string) => LARGE_INTEGER.test(text) ? own(text) : parse(text);
     }
+    if (ofDrizzle || !DATE_TYPES.includes(element)) return parse;
     return (text: string) => OTHER_DATE_STYLE.test(text) ? own(text) : parse(text);
   },
   setTypeParser(type, parse) {

@@ -11,25 +11,29 @@ import type { ValueFormat } from "../../../../src/model/result.ts";
 import { flawless, flawOf, LONE_SURROGATE } from "../../../../src/model/values/parameter-rule.ts";
 import { MAX_PARAMS } from "../../../../src/statement/tag/fragment.ts";
 import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/arrays.ts";
-import { BUILT_IN } from "../../../shared/postgres/types/codecs.ts";
+import { BUILT_IN, dateCodecs, isDocumentText } from "../../../shared/postgres/types/codecs.ts";
 import { isDate } from "../../../shared/postgres/types/is-date.ts";
 import {
   BOOL,
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
+  isJson,
   JSON_TYPE,
   JSONB,
   STRING_TYPES,
   TEXT,
+  TIMESTAMP,
   TIMESTAMPTZ,
 } from "../../../shared/postgres/types/type-oids.ts";
+import { type TimeZone, timeZoneOf } from "../../../shared/postgres/types/time-zone.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import { hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
 import type { Config } from "./config.ts";
 import { ownFor, serialized } from "./converters.ts";
 import { refusal } from "./errors.ts";
 import { NoStatement } from "./fragments.ts";
+import { TimeWithOffset } from "./time-with-offset.ts";
 
 /** A value with its type, in the shape that the driver knows from postgres.js. */
 export class Typed extends NoStatement {
@@ -65,14 +69,13 @@ function undefinedValue(): Error {
 /** What PostgreSQL reads as a boolean. postgres.js sends false for all but `true` itself. */
 const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i,
   FALSE_TEXT = /^(?:f|false|n|no|off|0|)$/i;
-/** No date is longer (our choice). */
-const MAX_DATE_LENGTH = 100;
 
 /** The values of one statement. */
 export class StatementValues implements ValueFormat {
   readonly values: readonly unknown[];
   #refusal: unknown;
   readonly #config: Config;
+  readonly #convertsTimes: boolean;
   /** Those that the program has set, for any type. */
   readonly #serializers: readonly Config["serializers"][number][];
 
@@ -85,6 +88,8 @@ export class StatementValues implements ValueFormat {
     }
     this.#config = config;
     this.#serializers = [...new Set(Object.values(config.serializers))];
+    this.#convertsTimes = !ownFor(config.serializers, TIMESTAMP) &&
+      !config.customTypes.has(TIMESTAMP);
     this.values = [...given].map((one) => {
       const value = this.#withFallback(one instanceof Typed ? one.value : one);
       // `transform.undefined` does not apply to `sql.json(undefined)`.
@@ -92,10 +97,12 @@ export class StatementValues implements ValueFormat {
         throw undefinedValue();
       }
       if (one instanceof Typed) return new Typed(value, one.type, one.array);
-      // The program's serializer decides its zone, so the driver must neither convert it nor warn of it.
+      // The program's serializer decides its zone, so the driver must not convert it.
       if (isDate(value) && ownFor(config.serializers, TIMESTAMPTZ)) {
         return new Typed(value, TIMESTAMPTZ);
       }
+      const time = this.#convertsTimes && TimeWithOffset.of(value);
+      if (time) return time;
       // The driver would send it as a text before it knows the type, or refuse it.
       const isWrapped = dependsOnType(value) || this.#mayBeSerialized(value) ||
         flawOf(value) === LONE_SURROGATE;
@@ -106,7 +113,10 @@ export class StatementValues implements ValueFormat {
   /** Whether the driver might write a value in another way. Without a format it reads results faster. */
   get needsFormat(): boolean {
     return this.#serializers.length > 0 ||
-      this.values.some((value) => typeof value === "object" && value !== null && !isDate(value));
+      this.values.some((value) =>
+        typeof value === "object" && value !== null && !isDate(value) &&
+        !(value instanceof TimeWithOffset)
+      );
   }
 
   /** As under Drizzle 0.45. Such a statement can stay prepared, which saves a round trip. */
@@ -116,13 +126,18 @@ export class StatementValues implements ValueFormat {
       !this.values.some((one) => this.#mayBeSerialized(unwrapped(one)));
   }
 
-  encode(given: unknown, type: number, declared: number = type): string | undefined {
+  encode(
+    given: unknown,
+    type: number,
+    declared: number = type,
+    timeZone?: string,
+  ): string | undefined {
     const { serializers } = this.#config, value = unwrapped(given);
     const serialize = ownFor(serializers, declared) ?? ownFor(serializers, type);
     try {
       return serialize && value !== null
         ? serialized(serialize, value, type)
-        : this.#textOf(given, type);
+        : this.#textOf(given, type, timeZoneOf(timeZone));
     } catch (error) {
       throw this.#refusal = error;
     }
@@ -135,29 +150,32 @@ export class StatementValues implements ValueFormat {
       : undefined;
   }
 
-  #textOf(given: unknown, type: number): string | undefined {
+  #textOf(given: unknown, type: number, zone: TimeZone): string | undefined {
     const value = unwrapped(given);
     const { customTypes } = this.#config, element = ELEMENT_TYPES.get(type);
     if (value === null || customTypes.has(type)) return undefined;
-    if (Array.isArray(value) && element !== undefined) return this.#arrayText(value, element);
+    if (Array.isArray(value) && element !== undefined) return this.#arrayText(value, element, zone);
     // A plain string may be a `Date` that the client's option `timestamp` has converted.
-    return typeof given === "string" || isDate(given) ? undefined : textFor(value, type);
+    return typeof given === "string" || isDate(given) ? undefined : textFor(value, type, zone);
   }
 
-  #arrayText(list: readonly unknown[], element: number): string | undefined {
+  #arrayText(list: readonly unknown[], element: number, zone: TimeZone): string | undefined {
     const items = list.flat(MAX_DIMENSIONS);
     if (items.includes(undefined)) throw undefinedValue();
     const own = ownFor(this.#config.serializers, element);
-    const hasRule = own !== undefined || element === BOOL || DATE_TYPES.includes(element);
+    const hasRule = own !== undefined || element === BOOL || DATE_TYPES.includes(element) ||
+      isJson(element) && items.some(isDocumentText);
     const hasObjects = items.some((one) =>
       one instanceof Typed || STRING_TYPES.includes(element) && typeof one === "object"
     );
     if (!hasRule && !hasObjects) return undefined;
     const { serialize } = this.#config.customTypes.get(element) ?? {};
+    const { encode } =
+      new Map([...BUILT_IN, ...dateCodecs({ parameterZone: zone })]).get(element) ?? {};
     const textOf = (value: unknown): string | null => {
       if (own) return serialized(own, value, element);
       if (serialize) return String(serialize(value));
-      return textFor(value, element) ?? (BUILT_IN.get(element)?.encode ?? parameterText)(value);
+      return textFor(value, element, zone) ?? (encode ?? parameterText)(value);
     };
     return writeArray(list, (one) => textOf(unwrapped(one)), delimiterOf(element));
   }
@@ -179,21 +197,14 @@ export class StatementValues implements ValueFormat {
 }
 
 function dependsOnType(value: unknown): boolean {
-  if (typeof value !== "string") return value === 1;
-  if (value.length > MAX_DATE_LENGTH) return false;
-  // A lone number is a year to `Date`, and an error to the server.
-  return TRUE_TEXT.test(value) || /\d\D+\d/.test(value) && (isoTextOf(value) ?? value) !== value;
-}
-
-function isoTextOf(value: unknown): string | undefined {
-  const date = new Date(value as string);
-  return Number.isNaN(date.getTime()) ? undefined : date.toISOString();
+  return typeof value === "string" ? TRUE_TEXT.test(value) || isDocumentText(value) : value === 1;
 }
 
 /** `undefined`: the driver writes the same, or postgres.js would fail. */
-function textFor(value: unknown, type: number): string | undefined {
-  // So a text without a zone is in that of the process, not of the session.
-  if (DATE_TYPES.includes(type)) return isoTextOf(value);
+function textFor(value: unknown, type: number, zone: TimeZone): string | undefined {
+  if (DATE_TYPES.includes(type)) return TimeWithOffset.of(value)?.textFor(type, zone);
+  // The driver would refuse the text of a document.
+  if (isJson(type) && typeof value === "string") return JSON.stringify(value);
   if (type === BOOL && typeof value !== "boolean") {
     if (FALSE_TEXT.test(String(value))) return "f";
     throw new UsageError(

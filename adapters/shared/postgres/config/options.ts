@@ -154,7 +154,7 @@ export interface PostgresOptions {
   /**
    * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
    * process.
-   * @default a `timestamp` is stored in the session's zone, and read in that of the process
+   * @default a `timestamp` is in the zone of the server session, and a `date` is midnight in UTC
    */
   readonly timestamp?: "utc" | "local";
   /** Transforms column names, values or rows: `"camel"`, or functions in the format of postgres.js. */

@@ -12,7 +12,7 @@ import { mayBeRefusal } from "../admin/refusals.ts";
 import { readCommandLine, type Setting } from "../config/command-line.ts";
 import { connectFailure } from "../protocol/failure.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
-import { UTC_ZONE } from "../types/date-styles.ts";
+import { timeZoneOf } from "../types/time-zone.ts";
 
 type Startup = Readonly<Record<string, unknown>>;
 
@@ -109,7 +109,7 @@ function isSameValue(
       // The default begins with "$user", which counts only if that schema exists.
       return [schemasOf(inEffect), schemas].includes(schemasOf(wanted));
     case "timezone":
-      return UTC_ZONE.test(wanted) && UTC_ZONE.test(inEffect);
+      return timeZoneOf(wanted).isUtc && timeZoneOf(inEffect).isUtc;
     default:
       return false;
   }

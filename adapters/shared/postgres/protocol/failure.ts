@@ -250,7 +250,8 @@ export function credentialsFailure(thrown: unknown): Failure {
   return connectFailure(CREDENTIALS_FAILED, message);
 }
 
-function messageOf(error: unknown): string {
+/** The message of whatever was thrown. */
+export function messageOf(error: unknown): string {
   return error instanceof Error && error.message !== "" ? error.message : String(error);
 }
 

@@ -22,8 +22,13 @@ interface NestingLevel {
 
 /** The numbers (1 for `$1`) of the parameters that are a column's whole value. */
 export function columnValues(text: string): ReadonlySet<number> {
+  const words = /insert|update/i.test(text) ? wordsIn(text) : [];
+  return new Set([...assignedWords(words)].map((at) => Number(words[at]?.slice(1))));
+}
+
+/** The positions of those parameters among the words of a text. */
+export function assignedWords(tokens: readonly string[]): ReadonlySet<number> {
   const found = new Set<number>();
-  const tokens = /insert|update/i.test(text) ? wordsIn(text) : [];
   const outer: NestingLevel[] = [];
   let level: NestingLevel = { clause: "none" };
   for (const [i, token] of tokens.entries()) {
@@ -34,7 +39,7 @@ export function columnValues(text: string): ReadonlySet<number> {
     } else if (token === ")") {
       level = outer.pop() ?? { clause: "none" };
     } else if (/^\$\d+$/.test(token)) {
-      if (isWhole(level, before, tokens[i + 1] ?? "")) found.add(Number(token.slice(1)));
+      if (isWhole(level, before, tokens[i + 1] ?? "")) found.add(i);
     } else {
       level.clause = clauseAfter(token, level.clause);
     }

@@ -10,6 +10,7 @@ import { changesOf } from "../../../../src/statement/session/analyse.ts";
 import type { Argument, SessionChange } from "../../../../src/statement/session/session-use.ts";
 import { listItems } from "../../../../src/statement/list-items.ts";
 import { columnValues } from "./column-values.ts";
+import { type ParameterPlace, parameterPlaces } from "./parameter-places.ts";
 import { bySetting, changesToParsing } from "./tracked-settings.ts";
 import { planBytes } from "./plan-size.ts";
 import { isPreparable } from "./preparable.ts";
@@ -38,6 +39,7 @@ export class TextFacts {
   #planBytes: number | undefined;
   #listItems: ReadonlyMap<number, number> | undefined;
   #columnValues: ReadonlySet<number> | undefined;
+  #places: readonly ParameterPlace[] | undefined;
 
   constructor(text: string) {
     this.#text = text;
@@ -76,6 +78,10 @@ export class TextFacts {
 
   get columnValues(): ReadonlySet<number> {
     return this.#columnValues ??= columnValues(this.#text);
+  }
+
+  get places(): readonly ParameterPlace[] {
+    return this.#places ??= parameterPlaces(this.#text);
   }
 }
 

@@ -9,14 +9,15 @@ import { jsonOf } from "../../../../src/model/values/parameter-rule.ts";
 import type { UntypedEncoder } from "../types/untyped-parameters.ts";
 import { bytesIn } from "../types/value-text.ts";
 import { withListChecks } from "./in-lists.ts";
-import { tokenize } from "../../../../src/statement/lexer.ts";
+import { tokenize, wordsIn } from "../../../../src/statement/lexer.ts";
 import { wordOf } from "../../../../src/statement/span.ts";
 
-/** Throws a `TypeError` or a `RangeError` for a value that cannot be encoded. */
+/** `replace` gives what to encode in place of a value. Throws a `TypeError` or a `RangeError` for one that cannot be encoded. */
 export function untypedStatement(
   text: string,
   params: readonly unknown[],
   encode: UntypedEncoder,
+  replace?: (value: unknown, index: number) => unknown,
 ): { readonly text: string; readonly params: (string | null)[] } {
   const json = params.some(Array.isArray) ? jsonParameters(text) : undefined;
   // Where the statement shows that it wants no `bytea`, a typed array is its numbers: `'[' || $1 || ']'`, `$1::cube`.
@@ -25,7 +26,8 @@ export function untypedStatement(
     new RegExp(`\\$${i + 1}\\s*(?:::\\s*(?:text|varchar|point|cube)\\b|\\|\\|\\s*')`, "i").test(
       text,
     );
-  const textOf = (value: unknown, i: number): string | null => {
+  const textOf = (given: unknown, i: number): string | null => {
+    const value = replace && typeof given === "object" ? replace(given, i) : given;
     if (json?.has(i) === true && Array.isArray(value) && !isPackedColumn(value)) {
       return jsonOf(value);
     }
@@ -56,3 +58,28 @@ export function usedOnce(text: string): (index: number) => boolean {
 const IN_PARENTHESES = /(?<=[(,=<>|]|\bselect) \( (\$\d+) \)/g;
 const JSON_CAST =
   / (?:\$(\d+) ::|cast \( \$(\d+) as) (?:pg_catalog \. )?jsonb?(?!\S| [.[]| array\b)/g;
+
+/** Functions that take any type. */
+const POLYMORPHIC = /^(?:jsonb?_build_(?:object|array)|to_jsonb?|concat|pg_typeof)$/;
+const ENDS_SELECT_LIST = /^(?:from|where|group|order)$/;
+
+/** The indexes of the parameters to which the statement gives no type: `select $1`, `to_json($1)`, `$1 - interval …`. */
+export function withoutContext(statement: string): ReadonlySet<number> {
+  const words = wordsIn(statement);
+  const found: number[] = [];
+  // For each level of parentheses, whether its items may have any type.
+  const levels = [
+    words[0] === "select" && !words.some((word) => /^(?:union|intersect|except)$/.test(word)),
+  ];
+  for (const [i, word] of words.entries()) {
+    if (word === "(" || word === "[") levels.push(POLYMORPHIC.test(words[i - 1] ?? ""));
+    else if (word === ")" || word === "]") levels.pop();
+    else if (ENDS_SELECT_LIST.test(word)) levels.splice(-1, 1, false);
+    else if (/^\$\d/.test(word)) {
+      const around = `${words[i - 1]} ${words[i + 1] ?? ";"} ${words[i + 2]}`;
+      const isItem = levels.at(-1) === true && /^(?:select|[(,]) (?:as|from|[,);]) /.test(around);
+      if (isItem || / [+-] interval$/.test(around)) found.push(Number(word.slice(1)) - 1);
+    }
+  }
+  return new Set(found.filter(usedOnce(statement)));
+}

@@ -4,16 +4,19 @@
  * @module
  */
 
+import { isJsonValue } from "../../../../src/model/values/json-value.ts";
 import { hasMethod, jsonOf, kindOf } from "../../../../src/model/values/parameter-rule.ts";
-import { parseDocument } from "../../web/exact-json.ts";
+import { parseDocument, parseJson } from "../../web/exact-json.ts";
 import { readArray, writeArray } from "./arrays.ts";
 import { isoText, type OutputSettings } from "./date-styles.ts";
 import { dateText } from "./date-texts.ts";
-import { readDate, readInstant, readUtc } from "./dates.ts";
-import { type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import { readDate, readInstant, readUtc, type WallClock } from "./dates.ts";
+import { type TimeZone, UTC } from "./time-zone.ts";
+import { type TimestampZone, UndeclaredTime, writeFor, writeIn } from "./timestamp-zone.ts";
 import {
   BOOL,
   BYTEA,
+  DATE,
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
@@ -43,13 +46,29 @@ const NUMBER: Codec = {
   decodeText: Number,
   encode: (value) => typeof value === "object" ? numberText(value) : "" + (value as string),
 };
-const DOCUMENT: Codec = { decodeText: parseDocument, encode: documentText };
+const DOCUMENT: Codec = {
+  decodeText: parseDocument,
+  encode(value) {
+    if (isDocumentText(value)) throw new TypeError(DOCUMENT_TEXT);
+    return documentText(value);
+  },
+};
+
+const DOCUMENT_TEXT =
+  "The string is the JSON text of an object or array, and would be stored as one JSON string. " +
+  "To store the document, pass the value itself or write $1::text::jsonb. To store the string, pass sql.json(text)";
+
+/** Other drivers store such a string as the document. It may as well be a user's text, so its meaning is not known. */
+export function isDocumentText(value: unknown): boolean {
+  return typeof value === "string" && /^\s*[[{]/.test(value) && parseJson(value) !== undefined;
+}
 
 /**
  * `toPostgres()` is usually meant for another type, and returns `(1,2)` or `12.50`. It counts only if it returns NULL, a JSON
  * object or array, or a scalar that is all that the object holds.
  */
 export function documentText(value: unknown): string | null {
+  if (isJsonValue(value)) return value.text;
   if (!hasMethod(value, "toPostgres") || hasMethod(value, "toJSON")) return jsonOf(value);
   const text = ownText(value);
   try {
@@ -64,8 +83,8 @@ export function documentText(value: unknown): string | null {
 }
 
 /**
- * The codecs by type OID (`pg_type.dat`). These date codecs do not know the session's `DateStyle` and `TimeZone`, and
- * throw for a date that is ambiguous without those settings.
+ * The codecs by type OID (`pg_type.dat`). These date codecs take the session to be in UTC, and throw for a date that is
+ * ambiguous without its `DateStyle` and `TimeZone`.
  */
 export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
   [BOOL, {
@@ -75,24 +94,40 @@ export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
   ...NUMBER_TYPES.map((type) => [type, NUMBER] as const),
   [JSON_TYPE, DOCUMENT],
   [JSONB, DOCUMENT],
-  ...dateCodecs(undefined),
+  ...dateCodecs({ parameterZone: UTC }),
 ]);
 
+/** What the date codecs depend on. They read it for each value. */
+export interface DateContext {
+  /** The option `timestamp`. */
+  readonly option?: TimestampZone | undefined;
+  /** Of the session whose rows are read. */
+  readonly settings?: OutputSettings | undefined;
+  /** The zone in which the statement that is being encoded will run, or that of the option. */
+  readonly parameterZone: TimeZone;
+}
+
 /** The codecs of date, timestamp and timestamptz. A number is milliseconds since 1970. */
-export function dateCodecs(
-  settings: OutputSettings | undefined,
-  zone?: TimestampZone,
-): (readonly [number, Codec])[] {
+export function dateCodecs(context: DateContext): (readonly [number, Codec])[] {
+  const { option, settings } = context;
+  const read = option === "local"
+    ? readDate
+    : option === "utc" || settings === undefined
+    ? readUtc
+    : (text: string) => readInstant(text, settings.timeZone.dateOf);
+  const decodeText = (text: string): unknown => read(isoText(text, settings));
   return DATE_TYPES.map((type) => {
-    const read = zone === "local" ? readDate : zone && type === TIMESTAMP ? readUtc : readInstant;
+    const write = (date: Date): string =>
+      option ? writeIn(option, date) : writeFor(type, date, context.parameterZone);
     const encode: Encoder = withToPostgres((given) => {
-      if (given instanceof Date) return writeIn(zone, given);
+      if (given instanceof Date) return write(given);
+      if (given instanceof UndeclaredTime) return given.textFor(type, context.parameterZone);
       const value = typeof given === "object" ? timeOf(given) : given;
       if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
       if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
-      return Math.abs(value) === Infinity ? String(value) : writeIn(zone, new Date(value));
+      return Math.abs(value) === Infinity ? String(value) : write(new Date(value));
     });
-    return [type, { decodeText: (text) => read(isoText(text, settings)), encode }];
+    return [type, { decodeText, encode }];
   });
 }
 
@@ -109,11 +144,15 @@ function timeOf(value: unknown): unknown {
   return typeof time === "object" ? coerced(`${value as unknown as string}`) : time;
 }
 
-/** The decoders that the option `timestamp` replaces. */
-export function zoneDecoders(zone: TimestampZone): Decoders {
-  return Object.fromEntries(
-    dateCodecs(undefined, zone).map(([type, { decodeText }]) => [type, decodeText]),
-  );
+/**
+ * The decoder of `date`, `timestamp` or an array of them, for a connector that does not learn the session's `DateStyle`.
+ * `undefined` for another type.
+ */
+export function dateDecoder(type: number, clock: WallClock): Codec["decodeText"] {
+  const element = ELEMENT_TYPES.get(type);
+  if ((element ?? type) !== DATE && (element ?? type) !== TIMESTAMP) return undefined;
+  const read = (text: string): unknown => readInstant(isoText(text, undefined), clock);
+  return element === undefined ? read : (text) => readArray(text, read);
 }
 
 /** The codec of an array, from that of its elements. */

@@ -5,11 +5,15 @@
  * @module
  */
 
-/** The session settings that determine the server's output format. A value is `undefined` if unknown. */
+import { quietly } from "../../../../src/model/quietly.ts";
+import { DAY_MS, offsetText } from "./dates.ts";
+import { type TimeZone, timeZoneOf } from "./time-zone.ts";
+
+/** The session settings that determine the server's output format. */
 export interface OutputSettings {
-  /** Such as `SQL, DMY`. */
+  /** Such as `SQL, DMY`. `undefined` if it is unknown, or if a statement may have changed the format. */
   readonly dateStyle: string | undefined;
-  readonly timeZone: string | undefined;
+  readonly timeZone: TimeZone;
   /** The session's `extra_float_digits` when the driver last queried it (see `rows/float-digits.ts`). */
   readonly extraFloatDigits?: number;
 }
@@ -35,7 +39,7 @@ export function isoText(text: string, settings: OutputSettings | undefined): str
   const [day, named] = isDayFirst ? [a, b] : [b, a];
   const month = mark === undefined ? `${MONTHS.indexOf(named) + 1}`.padStart(2, "0") : named;
   const local = `${year}-${month}-${day}${time === undefined ? "" : ` ${time}`}`;
-  return `${local}${zone === undefined ? "" : offsetText(local + era, zone, settings)}${era}`;
+  return `${local}${zone === undefined ? "" : offsetOf(local + era, zone, settings)}${era}`;
 }
 
 function dayComesFirst(mark: string, settings: OutputSettings | undefined): boolean {
@@ -45,60 +49,38 @@ function dayComesFirst(mark: string, settings: OutputSettings | undefined): bool
   throw ambiguous("the order of day and month");
 }
 
-/** Matches a POSIX time zone name with a fixed offset, such as `UTC+3`. Its sign is the opposite of the ISO sign. */
-const FIXED = /^(?:Etc\/)?(?:[a-z]{3,}|<[^>]*>)?([-+]?)(\d+)(?::(\d+))?(?::(\d+))?$/i;
 /** When clocks go back and an hour repeats, the zone abbreviation distinguishes summer from winter time. */
 const SUMMER = /^(?:[A-Z]+DT|[CEMW]EST|BST|MSD)$/;
 const WINTER = /^(?:[CEMW]ET|GMT|(?:[ACEHMNP]|AK|A[CEW]|NZ)ST)$/;
-export const DAY_MS = 86_400_000;
 
 /** Non-ISO styles give only an ambiguous zone abbreviation, so the offset is looked up in the session's time zone. */
-export function offsetText(
+function offsetOf(
   local: string,
-  zone: string,
+  abbreviation: string,
   settings: OutputSettings | undefined,
 ): string {
-  if (/^[-+]\d/.test(zone)) return zone.replace(/^(.\d\d)(\d\d)$/, "$1:$2");
-  const name = settings?.timeZone ?? (/^(?:UTC|GMT)$/.test(zone) ? "UTC" : "");
-  if (/^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu)$/i.test(name)) return "+00";
-  const [, sign, ...fixed] = FIXED.exec(name) ?? [];
-  if (sign !== undefined) {
-    return (sign === "-" ? "+" : "-") +
-      fixed.map((part?: string) => (part ?? "").padStart(2, "0")).join(":");
+  if (/^[-+]\d/.test(abbreviation)) return abbreviation.replace(/^(.\d\d)(\d\d)$/, "$1:$2");
+  if (settings === undefined && /^(?:UTC|GMT)$/.test(abbreviation)) return "+00";
+  const zone = settings?.dateStyle === undefined ? timeZoneOf("") : settings.timeZone;
+  if (zone.fixedOffsetMs !== undefined) {
+    return offsetText(zone.fixedOffsetMs).replace(/^(.00):00$/, "$1");
   }
   // Times before 1970 count as ambiguous, because servers and runtimes have different zone data for them (tzdb,
   // "backzone").
   const wall = Date.parse(`${local.slice(0, 19).replace(" ", "T")}Z`);
-  const offsets = wall >= 0 && !local.endsWith("BC") ? offsetsAt(wall, name) : [];
-  const [summer, winter = summer] = offsets;
-  const found = summer === winter || SUMMER.test(zone) ? summer : WINTER.test(zone) && winter;
-  if (typeof found !== "string") throw ambiguous(`the offset of ${zone}`);
-  return found;
+  const offsets = wall >= 0 && !local.endsWith("BC") ? quietly(() => offsetsAt(wall, zone)) : [];
+  const [summer, winter = summer] = offsets ?? [];
+  const found = summer === winter || SUMMER.test(abbreviation)
+    ? summer
+    : WINTER.test(abbreviation) && winter;
+  if (typeof found !== "number") throw ambiguous(`the offset of ${abbreviation}`);
+  return offsetText(found);
 }
 
-/** Caches the last zone's formatter, which takes far longer to create than to use. */
-let zoneFormat: { readonly name: string; readonly format: Intl.DateTimeFormat } | undefined;
-
-/** The UTC offsets, such as `+01:00`, that this wall-clock time can have in the zone; the earlier instant first. */
-function offsetsAt(wall: number, name: string): string[] {
-  try {
-    if (zoneFormat?.name !== name) {
-      const format = new Intl.DateTimeFormat("en", { timeZone: name, timeZoneName: "longOffset" });
-      zoneFormat = { name, format };
-    }
-  } catch {
-    return [];
-  }
-  const { format } = zoneFormat;
-  const offsetAt = (at: number): string => format.format(at).split("GMT")[1] || "+00:00";
-  return [offsetAt(wall - DAY_MS), offsetAt(wall + DAY_MS)]
-    .filter((offset) => offsetAt(wall - offsetMs(offset)) === offset);
-}
-
-/** Converts an offset such as `+05:30` or `-04:56:02` to milliseconds. */
-export function offsetMs(offset: string): number {
-  const [hours = 0, minutes = 0, seconds = 0] = offset.slice(1).split(":").map(Number);
-  return (offset.startsWith("-") ? -1000 : 1000) * (hours * 3600 + minutes * 60 + seconds);
+/** The offsets that this wall-clock time can have in the zone; that of the earlier instant first. */
+function offsetsAt(wall: number, zone: TimeZone): number[] {
+  return [zone.offsetAt(wall - DAY_MS), zone.offsetAt(wall + DAY_MS)]
+    .filter((offset) => zone.offsetAt(wall - offset) === offset);
 }
 
 function ambiguous(what: string): Error {
@@ -107,6 +89,3 @@ function ambiguous(what: string): Error {
       "Use ISO: alter role … set datestyle = 'ISO'",
   );
 }
-
-/** The usual `TimeZone` names for UTC. */
-export const UTC_ZONE: RegExp = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/i;

@@ -1,10 +1,8 @@
 /**
- * Dates and times in the `DateStyle` ISO. A timestamp without a zone is local time.
+ * Dates and times in the `DateStyle` ISO.
  *
  * @module
  */
-
-import { DAY_MS, offsetMs } from "./date-styles.ts";
 
 /** `2026-07-01 10:00:00.123456+02`, `0044-03-15 BC` */
 const ISO =
@@ -12,12 +10,15 @@ const ISO =
 /** The days from the last day of February of the year 0 until 1970. */
 const DAYS_UNTIL_1970 = 719_469;
 const DAYS_IN_400_YEARS = 146_097;
-export { DAY_MS };
+export const DAY_MS = 86_400_000;
 
-/** Parses a date or timestamp. A `date` is midnight in UTC, as in postgres.js. */
-export function readInstant(text: string): Date | number {
+/** Gives the `Date` of a wall-clock time in some zone, from the days since 1970 and the milliseconds of the day. */
+export type WallClock = (days: number, ms: number) => Date;
+
+/** Parses a date or timestamp. A `date` is midnight in UTC, and a time without an offset is one of `clock`. */
+export function readInstant(text: string, clock: WallClock): Date | number {
   // The years from 1000 to 9999 are read by position, which is faster than `new Date(text)`.
-  if (text[4] !== "-" || text[0] === "0" || text.endsWith("C")) return dateOf(text, "+00");
+  if (text[4] !== "-" || text[0] === "0" || text.endsWith("C")) return dateOf(text, clock, utcDate);
   const year = pairAt(text, 0) * 100 + pairAt(text, 2);
   const days = daysOf(year, pairAt(text, 5), pairAt(text, 8));
   if (text.length === 10) return new Date(days * DAY_MS);
@@ -26,7 +27,7 @@ export function readInstant(text: string): Date | number {
   for (let unit = 100; at < text.length && text.charCodeAt(at) >= 48; unit = unit / 10 | 0) {
     ms += unit * (text.charCodeAt(at++) - 48);
   }
-  if (at === text.length) return localDate(days, ms);
+  if (at === text.length) return clock(days, ms);
   const hours = pairAt(text, at + 1) * (text[at] === "-" ? -3_600_000 : 3_600_000);
   const offset = at + 3 === text.length ? hours : offsetMs(text.slice(at));
   return new Date(days * DAY_MS + ms - offset);
@@ -40,7 +41,12 @@ export function daysOf(year: number, month: number, day: number): number {
     ((153 * ((month + 9) % 12) + 2) / 5 | 0) + day - DAYS_UNTIL_1970;
 }
 
-/** The `Date` for a local wall-clock time, given as days since 1970 and milliseconds of the day. */
+/** The `WallClock` of UTC. */
+export function utcDate(days: number, ms: number): Date {
+  return new Date(days * DAY_MS + ms);
+}
+
+/** The `WallClock` of this process. */
 export function localDate(days: number, ms: number): Date {
   return new Date(1970, 0, 1 + days, 0, 0, 0, ms);
 }
@@ -52,17 +58,17 @@ function pairAt(text: string, at: number): number {
 /** Parses a date or timestamp as `pg` does: a `date` is local midnight. */
 export function readDate(text: string): Date | number {
   // `pg` and postgres.js parse a value with a time of day alike, so `readInstant` handles such values.
-  if (text[16] === ":") return readInstant(text);
-  if (text[10] === " " && text[13] === ":") return readInstant(text);
-  return dateOf(text, undefined);
+  if (text[16] === ":") return readInstant(text, localDate);
+  if (text[10] === " " && text[13] === ":") return readInstant(text, localDate);
+  return dateOf(text, localDate, localDate);
 }
 
-/** Parses a `timestamp` as UTC. */
+/** Parses a date or timestamp. One without an offset is in UTC. */
 export function readUtc(text: string): Date | number {
-  return readInstant(text.replace(/\d(?= BC$|$)/, "$&+00"));
+  return readInstant(text, utcDate);
 }
 
-function dateOf(text: string, zoneOfDay: string | undefined): Date | number {
+function dateOf(text: string, clock: WallClock, clockOfDays: WallClock): Date | number {
   // No `Date` is infinite. These numbers compare correctly with one, and `pg` returns them too.
   if (text.endsWith("infinity")) return text[0] === "-" ? -Infinity : Infinity;
   const [, year, month, day, hour, minute, second, fraction = "", offset, era] = ISO.exec(text) ??
@@ -74,8 +80,22 @@ function dateOf(text: string, zoneOfDay: string | undefined): Date | number {
     daysOf(fullYear - 400 * cycles, Number(month), Number(day));
   const seconds = (Number(hour ?? 0) * 60 + Number(minute ?? 0)) * 60 + Number(second ?? 0);
   const ms = seconds * 1000 + Number(fraction.padEnd(3, "0").slice(0, 3));
-  const zone = hour === undefined ? zoneOfDay : offset;
-  return zone === undefined ? localDate(days, ms) : new Date(days * DAY_MS + ms - offsetMs(zone));
+  if (hour === undefined) return clockOfDays(days, 0);
+  return offset === undefined ? clock(days, ms) : utcDate(days, ms - offsetMs(offset));
+}
+
+/** Converts an offset such as `+05:30` or `-04:56:02` to milliseconds. */
+export function offsetMs(offset: string): number {
+  const [hours = 0, minutes = 0, seconds = 0] = offset.slice(1).split(":").map(Number);
+  return (offset.startsWith("-") ? -1000 : 1000) * (hours * 3600 + minutes * 60 + seconds);
+}
+
+/** The reverse of `offsetMs`. ISO 8601 has no seconds in an offset; only local mean times need them. */
+export function offsetText(ms: number): string {
+  const pair = (value: number): string => String(Math.floor(value)).padStart(2, "0");
+  const seconds = Math.abs(ms) / 1000;
+  const text = `${ms < 0 ? "-" : "+"}${pair(seconds / 3600)}:${pair(seconds / 60 % 60)}`;
+  return seconds % 60 === 0 ? text : `${text}:${pair(seconds % 60)}`;
 }
 
 /**
@@ -111,25 +131,14 @@ function isoString(date: Date, year: number): string {
  * local time and ignores the offset.
  */
 export function writeDate(date: Date): string {
-  const year = date.getFullYear();
-  if (Number.isNaN(year)) throw new RangeError("Invalid time value");
-  const day = [year > 0 ? year : 1 - year, date.getMonth() + 1, date.getDate()];
-  const time = [date.getHours(), date.getMinutes(), date.getSeconds()];
+  // `getTimezoneOffset` has no seconds.
   const local = new Date(0);
-  local.setUTCFullYear(year, date.getMonth(), date.getDate());
+  local.setUTCFullYear(date.getFullYear(), date.getMonth(), date.getDate());
   local.setUTCHours(date.getHours(), date.getMinutes(), date.getSeconds(), date.getMilliseconds());
-  const offset = Math.round((local.getTime() - date.getTime()) / 1000);
-  const far = Math.abs(offset);
-  const zone = [Math.floor(far / 3600), Math.floor(far / 60) % 60];
-  // ISO 8601 has no seconds in an offset. Only local mean times need them.
-  if (far % 60 !== 0) zone.push(far % 60);
-  const written = `${padded(day, "-", 4)}T${padded(time, ":")}.${
-    String(date.getMilliseconds()).padStart(3, "0")
-  }`;
-  return `${written}${offset < 0 ? "-" : "+"}${padded(zone, ":")}${year > 0 ? "" : " BC"}`;
+  return writeAt(date, local.getTime() - date.getTime());
 }
 
-function padded(numbers: readonly number[], between: string, first = 2): string {
-  return numbers.map((number, at) => String(number).padStart(at === 0 ? first : 2, "0"))
-    .join(between);
+/** Formats a `Date` as the time of a zone that is `offset` milliseconds ahead of UTC. Throws for an invalid `Date`. */
+export function writeAt(date: Date, offset: number): string {
+  return writeInstant(new Date(date.getTime() + offset)).replace("Z", offsetText(offset));
 }

@@ -59,3 +59,6 @@ export const MAX_SHORT_BYTES = 48;
 
 /** The maximum number of extra types that one catalog query prefetches. */
 export const MAX_PREFETCHED = 2000;
+
+/** The time zones whose rules stay cached, and the days for which each keeps its offset: 45 years (our choices). */
+export const MAX_CACHED_ZONES = 32, MAX_CACHED_OFFSETS = 16_384;

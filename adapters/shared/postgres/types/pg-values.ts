@@ -5,11 +5,11 @@
  * @module
  */
 
-import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
+import { dateDecoder, type Decoders, decodersWith } from "./codecs.ts";
 import { isoText } from "./date-styles.ts";
-import { readDate, writeDate, writeInstant } from "./dates.ts";
+import { readDate, utcDate, writeDate, writeInstant } from "./dates.ts";
 import { readCircle, readInterval, readPoint } from "./interval.ts";
-import { DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
+import { DATE, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 
 /** Custom type parsers, in the format of the option `types` of `pg` and Neon's driver. */
@@ -41,16 +41,14 @@ function readAnyStyle(text: string): Date | number {
 /** Encodes a parameter with a `Date` in local time. */
 export const encode: UntypedEncoder = /* @__PURE__ */ untypedEncoder(writeDate);
 
-/** The encoder for `timestamp: "utc"`. */
+/** Encodes a parameter with a `Date` in UTC. */
 export const encodeInUtc: UntypedEncoder = /* @__PURE__ */ untypedEncoder(writeInstant);
 
 /** The parsers for `timestamp: "utc"`. `others` parses the types that are no dates. */
 export function typesInUtc(others: PgTypes | undefined): PgTypes {
-  const inUtc = decodersWith(zoneDecoders("utc"));
   return {
     getTypeParser: (type, format) =>
-      ([DATE, TIMESTAMP].includes(ELEMENT_TYPES.get(type) ?? type)
-        ? inUtc[type]
-        : others?.getTypeParser(type, format) ?? PG_PARSERS[type]) ?? String,
+      dateDecoder(type, utcDate) ?? others?.getTypeParser(type, format) ?? PG_PARSERS[type] ??
+        String,
   };
 }

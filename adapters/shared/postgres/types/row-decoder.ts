@@ -38,7 +38,7 @@ import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
 import { beginRow, latin1, readString } from "./rows/strings.ts";
 import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
-import { formatOf } from "./stored-rows.ts";
+import { formatOf } from "./stored-format.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
 import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, isUserDefinedType, JSONB } from "./type-oids.ts";
@@ -249,10 +249,11 @@ export class RowDecoder {
 
   /** What an idempotency key may store of a DataRow in the text format. */
   rowTexts(bytes: Buffer, at: number, end: number): RowTexts {
-    const { types, ownTypes } = this.#decoding;
+    const { types: { settings: { dateStyle, timeZone } }, ownTypes } = this.#decoding;
     return {
       texts: this.texts(bytes, at, end) as RawRow, // without formats, each is a string or null
-      format: () => formatOf(this.#columns, types.settings, (type) => ownTypes.resolve(type)),
+      format: () =>
+        formatOf(this.#columns, { dateStyle, timeZone }, (type) => ownTypes.resolve(type)),
     };
   }
 

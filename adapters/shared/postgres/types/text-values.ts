@@ -6,16 +6,29 @@
  */
 
 import type { Field, Row } from "../../../../src/model/result.ts";
-import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
-import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import { lazy } from "../../../../src/model/lazy.ts";
+import { dateCodecs, dateDecoder, decodersWith } from "./codecs.ts";
+import { timeZoneOf, UTC } from "./time-zone.ts";
+import { type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 import { readArray } from "./arrays.ts";
 
 /** The delimiters of a result's user-defined array types, by OID. The HTTP API sends them as `arrays`. */
 export type ArrayTypes = Readonly<Record<number, string>>;
 
-/** By the option `timestamp`; created at their first use. */
-const PARSERS: Record<string, Decoders> = {};
+/** A field of a `typed` result. For a `timestamp`, the HTTP API names the zone of its texts. */
+export type ZonedField = Field & { readonly timeZone?: string | undefined };
+
+const parsersInUtc = /* @__PURE__ */ lazy(() => decodersWith({}));
+const localParsers = /* @__PURE__ */ lazy(() =>
+  decodersWith(
+    Object.fromEntries(
+      dateCodecs({ option: "local", parameterZone: UTC }).map((
+        [type, one],
+      ) => [type, one.decodeText]),
+    ),
+  )
+);
 
 /** Validates raw rows, and returns them undecoded. Throws unless each row has one string or null per column. */
 export function textsOf(fields: readonly Field[], rows: readonly (readonly unknown[])[]): Row[] {
@@ -33,24 +46,20 @@ const NO_TEXT = "A value is not a text";
 
 /** The parser of each column; `undefined`: its text is its value. A parser throws for an invalid text. */
 export function parsersOf(
-  fields: readonly Field[],
-  zone: TimestampZone | undefined,
+  fields: readonly ZonedField[],
+  option: TimestampZone | undefined,
   arrays: ArrayTypes | undefined,
 ): (((text: string) => unknown) | undefined)[] {
-  const parsers = PARSERS[zone ?? ""] ??= decodersWith({
-    ...zone && zoneDecoders(zone),
-  });
-  if (zone === undefined) { for (const { type } of fields) noteColumn(type); }
-  return fields.map(({ type }) => {
+  const parsers = option === "local" ? localParsers() : parsersInUtc();
+  return fields.map(({ type, timeZone }) => {
     const delimiter = arrays?.[type];
-    return delimiter ? (text: string) => readArray(text, undefined, delimiter) : parsers[type];
+    if (delimiter) return (text: string) => readArray(text, undefined, delimiter);
+    const isInZone = option === undefined && timeZone !== undefined;
+    return isInZone && dateDecoder(type, timeZoneOf(timeZone).dateOf) || parsers[type];
   });
 }
 
-/** The encoder of parameters. Without a zone, a `Date` is written in UTC. */
-export function encoderIn(zone: TimestampZone | undefined): UntypedEncoder {
-  return untypedEncoder((date) => {
-    if (zone === undefined) noteDate(date, "UTC");
-    return writeIn(zone, date);
-  });
+/** The encoder of parameters. Without the option, a `Date` is written in UTC. */
+export function encoderIn(option: TimestampZone = "utc"): UntypedEncoder {
+  return untypedEncoder((date) => writeIn(option, date));
 }

@@ -1,19 +1,20 @@
 /**
- * The option `timestamp`, and the warnings for a program that needs it.
+ * The rule for a `Date` and the types without a time zone, for every connector:
  *
- * Without the option a `Date` is declared as `timestamptz`, and the server does not say whether it casts that to
- * `timestamp` or `date`. So each warning needs two events, in either order: a `Date` is sent that a column of the type
- * would change, and such a column is seen.
+ * - A `timestamp` is a time in the zone of the server session, as PostgreSQL casts it from and to `timestamptz`.
+ * - A `date` is read as midnight in UTC, and such a `Date` is stored as that day. Another `Date` is stored as its day in
+ *   the session's zone.
+ *
+ * The option `timestamp` names another zone for both types.
  *
  * @module
  */
 
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
-import { offsetMs, offsetText } from "./date-styles.ts";
 import { DAY_MS, writeDate, writeInstant } from "./dates.ts";
-import { DATE, ELEMENT_TYPES, TIMESTAMP } from "./type-oids.ts";
-import { warnOnce } from "../protocol/warn-once.ts";
-import { quietly } from "../../../../src/model/quietly.ts";
+import { isDate } from "./is-date.ts";
+import { type TimeZone, timeZoneOf, UTC } from "./time-zone.ts";
+import { DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
 
 /** The time zone of a `Date` in a `timestamp` or `date` column: UTC, or that of the process. */
 export type TimestampZone = "utc" | "local";
@@ -24,101 +25,59 @@ export function timestampProblems(given: unknown): ConnectorProblem[] {
   return [{ path: "timestamp", value: "an unknown value", allowed: "utc or local" }];
 }
 
-/** A text with an offset, which `timestamptz` applies and `timestamp` ignores. */
-export function writeIn(zone: TimestampZone | undefined, date: Date): string {
-  return zone === "local" ? writeDate(date) : writeInstant(date);
+/** The zone that the option names. */
+export function zoneOfOption(option: TimestampZone): TimeZone {
+  return option === "utc" ? UTC : timeZoneOf(new Intl.DateTimeFormat().resolvedOptions().timeZone);
 }
 
-/** Finds out whether the columns of one type change the program's dates, and warns once. */
-class ShiftWarning {
-  readonly #shifts: (ms: number, zone: string) => boolean;
-  readonly #describe: (zone: string) => string;
-  #hasWarned = false;
-  #hasSeenColumn = false;
-  #sentMs = 0;
-  #sentZone: string | undefined;
-  /** A zone that shifts nothing in summer and in winter, so that its dates need no check. */
-  #harmlessZone: string | undefined;
+/** With the option, one text suits every type: `timestamptz` applies its offset, and the others ignore that. */
+export function writeIn(option: TimestampZone, date: Date): string {
+  return option === "local" ? writeDate(date) : writeInstant(date);
+}
 
-  constructor(shifts: (ms: number, zone: string) => boolean, describe: (zone: string) => string) {
-    this.#shifts = shifts;
-    this.#describe = describe;
+/** With the option, a `Date` is sent as its text, which the server does not cast in the session's zone. */
+export function asTextIn(option: TimestampZone, value: unknown): unknown {
+  return isDate(value) && !Number.isNaN(value.getTime()) ? writeIn(option, value) : value;
+}
+
+/** The text of a `Date` for `date`, `timestamp` or `timestamptz`. */
+export function writeFor(type: number, date: Date, zone: TimeZone): string {
+  const needsZone = !zone.isUtc && type !== TIMESTAMPTZ && !(type === DATE && isDay(date));
+  return needsZone ? zone.isoText(date) : writeInstant(date);
+}
+
+/** Whether the value is a `Date` at midnight in UTC, as those of a `date` column are. */
+export function isDay(value: unknown): value is Date {
+  return isDate(value) && value.getTime() % DAY_MS === 0;
+}
+
+/** Whether reading a column of this type needs a time zone. */
+export function isTimestamp({ type }: { readonly type: number }): boolean {
+  return (ELEMENT_TYPES.get(type) ?? type) === TIMESTAMP;
+}
+
+/** A time whose parameter is not declared as `timestamptz`, so that it is written for the type that the server infers. */
+export class UndeclaredTime {
+  readonly date: Date;
+  /** The text for the types that are no dates. */
+  readonly toString: () => string;
+
+  constructor(date: Date, toString: () => string) {
+    this.date = date;
+    this.toString = toString;
   }
 
-  /** Notes a `Date` that a column would store in `zone`. */
-  noteDate(date: Date, zone: string | undefined): void {
-    this.#sentMs = date.getTime();
-    this.#sentZone = zone;
-    this.#check();
+  /** Whether that text suits every type in a session in UTC. */
+  get isInUtc(): boolean {
+    return /(?:Z|\+00(?::?00)?)(?: BC)?$/.test(this.toString());
   }
 
-  noteColumn(): void {
-    if (this.#hasSeenColumn) return;
-    this.#hasSeenColumn = true;
-    this.#check();
-  }
-
-  #check(): void {
-    const zone = this.#sentZone;
-    if (this.#hasWarned || !this.#hasSeenColumn || !zone || zone === this.#harmlessZone) return;
-    const shiftsAfter = (days: number): boolean => this.#shifts(this.#sentMs + days * DAY_MS, zone);
-    if (shiftsAfter(0)) {
-      this.#hasWarned = true;
-      warnOnce(this.#describe(zone));
-    } else if (![120, 240].some(shiftsAfter)) this.#harmlessZone = zone;
+  textFor(type: number, zone: TimeZone): string {
+    return writeFor(type, this.date, zone);
   }
 }
 
-const REMEDY =
-  'Set the option timestamp: "utc" or "local", as in connect(url, { timestamp: "utc" })';
-
-// The state belongs to the process, because a program may create a client for each request.
-const ofTimestamps = /* @__PURE__ */ new ShiftWarning(
-  differsFromProcess,
-  (zone) =>
-    `a Date does not come back the same from a timestamp column: it is stored in the time zone ${zone}, ` +
-    `and read in that of this process. ${REMEDY}, or use timestamptz.`,
-);
-const ofDays = /* @__PURE__ */ new ShiftWarning(
-  isBehindUtc,
-  (zone) =>
-    "a Date from a date column loses a day when it is saved: it is read as midnight in UTC, " +
-    `and stored in the time zone ${zone}. ${REMEDY}, or select the column as text.`,
-);
-
-/** Notes a `Date` that a `timestamp` column would store in `zone`. */
-export function noteDate(date: Date, zone: string | undefined): void {
-  ofTimestamps.noteDate(date, zone);
-}
-
-/** Notes a `Date` that a `date` column would store in `zone`. Only midnight in UTC can have been read from one. */
-export function noteDay(date: Date, zone: string | undefined): void {
-  if (date.getTime() % DAY_MS === 0) ofDays.noteDate(date, zone);
-}
-
-/** Notes the type of a column that is read in the default way. */
-export function noteColumn(type: number): void {
-  const element = ELEMENT_TYPES.get(type) ?? type;
-  if (element === TIMESTAMP) ofTimestamps.noteColumn();
-  else if (element === DATE) ofDays.noteColumn();
-}
-
-function differsFromProcess(ms: number, zone: string): boolean {
-  const date = new Date(ms);
-  const offset = offsetIn(zone, () => writeDate(date));
-  return offset !== undefined && offset !== date.getTimezoneOffset() * -60_000;
-}
-
-/**
- * Asks for the noon before `midnightMs`, because clocks change at night. No offset is known before 1970, so that of
- * 1970 is taken.
- */
-function isBehindUtc(midnightMs: number, zone: string): boolean {
-  const noon = new Date(Math.max(midnightMs, DAY_MS) - DAY_MS / 2);
-  return (offsetIn(zone, () => writeInstant(noon)) ?? 0) < 0;
-}
-
-/** The zone's offset in milliseconds at a wall-clock time, if that is valid and the runtime knows the offset. */
-function offsetIn(timeZone: string, wallClock: () => string): number | undefined {
-  return quietly(() => offsetMs(offsetText(wallClock(), "", { dateStyle: undefined, timeZone })));
+/** Stores what a cast from `timestamptz` would in a session with this zone, except that a day stays that day. */
+export function asIfCast(date: Date, zone: TimeZone): UndeclaredTime {
+  return new UndeclaredTime(date, () => zone.castText(date));
 }

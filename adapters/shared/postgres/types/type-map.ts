@@ -6,19 +6,28 @@
 
 import { Buffer } from "node:buffer";
 import { isPackedColumn } from "../../../../src/model/values/packed-column.ts";
+import { isHexText } from "../../web/hex.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";
+import { localDate, utcDate, type WallClock, writeInstant } from "./dates.ts";
 import { domainEncoder } from "./domains.ts";
-import { isDate } from "./is-date.ts";
-import { noteColumn, noteDate, noteDay, type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import { type TimeZone, UTC } from "./time-zone.ts";
+import {
+  asTextIn,
+  isDay,
+  type TimestampZone,
+  UndeclaredTime,
+  zoneOfOption,
+} from "./timestamp-zone.ts";
 import {
   BYTEA,
   DATE,
+  DATE_TYPES,
   ELEMENT_TYPES,
   isInteger,
+  isJson,
   isUserDefinedType,
-  TIMESTAMP,
   TIMESTAMPTZ,
 } from "./type-oids.ts";
 import { isAssignable, typeHint, unwrapped } from "./typed-value.ts";
@@ -45,7 +54,9 @@ const GEOMETRIC: ReadonlySet<number> = new Set([600, 601, 602, 603, 604, 628, 71
 
 const BUFFER: Codec = {
   decodeText: (text) => readBytea(text, Buffer),
-  encode: withToPostgres((value) => `\\x${bufferOf(value).toString("hex")}`),
+  encode: withToPostgres((value) =>
+    isHexText(value) ? value : `\\x${bufferOf(value).toString("hex")}`
+  ),
 };
 
 function bufferOf(value: unknown): Buffer {
@@ -71,7 +82,14 @@ export class TypeMap {
   readonly settings: OutputSettings;
   readonly ownTypes: UserDefinedTypes;
   /** The option `timestamp`. */
-  readonly zone: TimestampZone | undefined;
+  readonly option: TimestampZone | undefined;
+  /** Reads a `timestamp`. */
+  readonly wallClock: WallClock;
+  /** The zone in which the statement that is being encoded will run. Its sender sets it. */
+  sessionZone: TimeZone = UTC;
+  /** Whether a user's serializer decides what a `Date` means. */
+  readonly serializesDates: boolean;
+  #optionZone: TimeZone | undefined;
   readonly #types: Readonly<Record<string, CustomType>>;
   readonly #codecs: Map<number, Codec>;
   readonly #custom = new Map<number, Codec>();
@@ -84,14 +102,19 @@ export class TypeMap {
   constructor(
     types: Readonly<Record<string, CustomType>>,
     settings: OutputSettings,
-    zone?: TimestampZone,
+    option?: TimestampZone,
     ownTypes: UserDefinedTypes = new UserDefinedTypes(),
   ) {
     this.#types = types;
-    this.zone = zone;
+    this.option = option;
+    this.wallClock = option === undefined
+      ? (days, ms) => settings.timeZone.dateOf(days, ms)
+      : option === "utc"
+      ? utcDate
+      : localDate;
     this.ownTypes = ownTypes;
     this.settings = settings;
-    this.#codecs = new Map([...BUILT_IN, ...dateCodecs(settings, zone), [BYTEA, BUFFER]]);
+    this.#codecs = new Map([...BUILT_IN, ...dateCodecs(this), [BYTEA, BUFFER]]);
     for (const { to, from, parse, serialize } of Object.values(types)) {
       // In untyped JavaScript, `from` may be a single number or missing, and either function may be missing.
       const read = [from].flat().filter(Boolean).map(Number);
@@ -101,13 +124,25 @@ export class TypeMap {
       for (const type of [Number(to), ...read]) this.#override(type, { encode });
     }
     this.isCustom = this.#custom.size > 0;
-    // The readers in `rows/` know only the default zones, and leave an overridden type to its codec.
-    if (zone !== undefined) this.#override(zone === "utc" ? TIMESTAMP : DATE, {});
+    this.serializesDates =
+      this.codecOf(TIMESTAMPTZ)?.encode !== this.#codecs.get(TIMESTAMPTZ)?.encode;
+    // The readers in `rows/` read a `date` in UTC, and leave an overridden type to its codec.
+    if (option === "local") this.#override(DATE, {});
+  }
+
+  /** The zone in which a time is written for a `timestamp`. */
+  get parameterZone(): TimeZone {
+    return this.inEffect(this.sessionZone);
+  }
+
+  /** The zone of a `timestamp` in a session with this zone. */
+  inEffect(sessionZone: TimeZone): TimeZone {
+    return this.option ? this.#optionZone ??= zoneOfOption(this.option) : sessionZone;
   }
 
   /** The same codecs over another cache of user-defined types. */
   with(ownTypes: UserDefinedTypes): TypeMap {
-    return new TypeMap(this.#types, this.settings, this.zone, ownTypes);
+    return new TypeMap(this.#types, this.settings, this.option, ownTypes);
   }
 
   /** Returns `undefined` for a type that is read and written as a plain string. */
@@ -137,29 +172,6 @@ export class TypeMap {
     return this.#custom.get(type)?.encode ? undefined : this.ownTypes.missingFor(type);
   }
 
-  /** With the option `timestamp`, a `Date` becomes a text, which the server does not cast in the session's zone. */
-  inZone(value: unknown): unknown {
-    const isConverted = this.zone !== undefined && isDate(value) && !Number.isNaN(value.getTime());
-    return isConverted ? writeIn(this.zone, value) : value;
-  }
-
-  /** Notes a column's type for the warnings in `timestamp-zone.ts`. */
-  noteColumn(type: number): void {
-    const element = ELEMENT_TYPES.get(type) ?? type;
-    if (this.zone === undefined && this.isBuiltIn(element)) noteColumn(type);
-  }
-
-  /** Notes a parameter for the same warnings. The dates of an array are stored in UTC, and others in `sessionZone`. */
-  noteParameter(value: unknown, type: number, sessionZone?: string): void {
-    const isList = Array.isArray(value) && ELEMENT_TYPES.get(type) === TIMESTAMP;
-    const date: unknown = isList ? value.find(isDate) : value;
-    if (!isDate(date) || this.zone !== undefined) return;
-    const zone = isList ? "UTC" : sessionZone ?? this.settings.timeZone;
-    if (this.isBuiltIn(TIMESTAMP)) noteDate(date, zone);
-    if (!isList && this.isBuiltIn(DATE)) noteDay(date, zone);
-    if (type !== TIMESTAMPTZ) this.noteColumn(type);
-  }
-
   /** Encodes a parameter for `type` (0 if unknown). Must be called in parameter order. Throws if a codec throws. */
   encode(given: unknown, type: number): BindValue {
     // A fast path for the most frequent values. The rest is in `#convert`, so that this method is small enough to
@@ -177,14 +189,21 @@ export class TypeMap {
     if (format === undefined) return this.encode(given, type);
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType, format);
     this.#previousType = type;
-    return format.encode(given, this.ownTypes.resolve(type).base, type) ?? this.encode(given, type);
+    if (given instanceof UndeclaredTime) return this.#encodeTime(given, type, format);
+    const { base } = this.ownTypes.resolve(type);
+    return format.encode(given, base, type, this.parameterZone.name) ?? this.encode(given, type);
   }
 
   #convert(given: unknown, type: number): BindValue {
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType);
     this.#previousType = type;
+    if (given instanceof UndeclaredTime) return this.#encodeTime(given, type);
     const value = typeof given === "object" ? unwrapped(given) : given;
     if (value === null) return null;
+    // The `sql.json()` of postgres.js holds a value, never a JSON text.
+    if (value !== given && typeof value === "string" && isJson(type) && this.isBuiltIn(type)) {
+      return JSON.stringify(value);
+    }
     if (value === undefined) throw new TypeError("Undefined values are not allowed");
     // The server infers the type of a bigint beyond 64 bits. Encoding it as a string keeps its digits for any type.
     const isHuge = typeof value === "bigint" && typeHint(value) === 0;
@@ -203,6 +222,13 @@ export class TypeMap {
     return Array.isArray(value) && GEOMETRIC.has(type) ? String(value) : knownText(value);
   }
 
+  #encodeTime(time: UndeclaredTime, type: number, format?: ValueFormat): BindValue {
+    const { base } = this.ownTypes.resolve(type);
+    return DATE_TYPES.includes(base)
+      ? time.textFor(base, this.parameterZone)
+      : this.encodeIn(format, time.toString(), type);
+  }
+
   /**
    * Encodes a packed column as a JSON array of texts. `type` is 0 if this map did not encode the preceding sample
    * value. That happens for a string in a `raw` query, and for a user-defined type that postgres.js encodes itself.
@@ -211,8 +237,15 @@ export class TypeMap {
     const mayMissCodec = type === 0 && format === undefined &&
       [...this.#custom].some(([oid, { encode }]) => isUserDefinedType(oid) && encode !== undefined);
     const texts = values.map((given) => {
-      const value = this.inZone(given);
+      const value = this.option ? asTextIn(this.option, given) : given;
       if (unwrapped(value) === null) return null;
+      // The server converts it for the column's type, which is not known here.
+      if (value instanceof UndeclaredTime && type === 0 && !this.parameterZone.isUtc) {
+        const { date } = value;
+        return isDay(date) && !this.option
+          ? [writeInstant(date)]
+          : this.parameterZone.isoText(date);
+      }
       const hint = typeHint(value);
       if (hint === 0 && mayMissCodec) {
         throw new TypeError(
@@ -223,7 +256,10 @@ export class TypeMap {
         throw new TypeError("A boolean, a bigint or a Date does not fit the type of its column");
       }
       if (typeof value === "boolean") return String(value);
-      if (type === TIMESTAMP || type === DATE) this.noteParameter(value, type);
+      // For an array of a domain, postgres.js 4 shows only the type of the elements.
+      if (Array.isArray(value) && DATE_TYPES.includes(type)) {
+        return arrayCodec(type, this.codecOf(type)).encode?.(value);
+      }
       const encoded = this.encodeIn(format, value, hint === BYTEA ? type || hint : hint || type);
       const text = encoded === null ? null : valueText(encoded);
       return hint === TIMESTAMPTZ && type !== hint ? [text] : text;

@@ -41,7 +41,6 @@ describe.skipIf(missing)(
     });
 
     test.each([
-      ["coalesce($1, 'null'::jsonb)", [], {}],
       ["coalesce($1, array[1])", [], []],
       ["$1::jsonb[]", ["1", '{"a":2}'], [1, { a: 2 }]],
     ])("the driver and the connector send the same array for %s", async (place, given, value) => {

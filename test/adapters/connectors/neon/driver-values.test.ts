@@ -92,8 +92,8 @@ describe.skipIf(missing)(`values compared with Neon's driver ${missing ?? ""}`, 
     cluster = await startCluster({ replicas: 0 });
     double = await startDouble(cluster.primary.port);
     neonConfig.fetchEndpoint = () => double.options().sqlUrl;
-    http = await neon(double.options()).connect(LIMIT);
-    line = await neon(double.options()).connect(LIMIT);
+    http = await neon({ ...double.options(), timestamp: "local" }).connect(LIMIT);
+    line = await neon({ ...double.options(), timestamp: "local" }).connect(LIMIT);
     await line.run("begin", [], PREPARE);
   });
   afterEach(() => setZone(zone));

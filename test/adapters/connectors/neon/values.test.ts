@@ -107,12 +107,12 @@ describe.skipIf(missing)(`values ${missing ?? ""}`, () => {
     expect(same.given).toEqual(same.expected);
   });
 
-  test("for a jsonb parameter, a string is parsed as JSON and an array without a cast fails with 22P02", async () => {
+  test("for a jsonb parameter, a string is parsed as JSON and an array needs no cast", async () => {
     const { rows } = await http.run("select $1::jsonb as x", ['{"a":1}'], PREPARE);
     expect(rows).toEqual([{ x: { a: 1 } }]);
-    await expect(http.run("select jsonb_typeof($1)", [[1, 2]], PREPARE)).rejects.toMatchObject({
-      code: "22P02",
-    });
+    expect((await http.run("select jsonb_typeof($1) as x", [[1, 2]], PREPARE)).rows).toEqual([{
+      x: "array",
+    }]);
   });
 
   test("reports affected rows, commands and returned ids", async () => {

@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { castValue, planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { answerOf } from "../../../../adapters/connectors/planetscale/reply.ts";
 import { interpolate } from "../../../../adapters/shared/fetch/interpolate.ts";
-import { createHoldfast } from "../../../../mod.ts";
+import { createHoldfast, sql } from "../../../../mod.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
 import { whyNoMysql } from "./mysql.ts";
 
@@ -48,7 +48,22 @@ describe.skipIf(missing)(`round trips of MySQL types ${missing ?? ""}`, () => {
   const ground = planetscaleGround([
     `create table kinds (${NAMES.map((name) => `\`${name}\` ${COLUMNS[name]?.[0]}`).join(", ")})`,
     "create table numbered (id bigint auto_increment primary key, n int unique)",
+    "create table documents (doc json)",
   ]);
+
+  test("sql.json is JSON in a column, and inside another document", async () => {
+    const connection = await ground.connect();
+    for (const value of [null, "it's \\ text", "[1]", true, [], { id: 1 }]) {
+      await connection.run("delete from documents", [], RUN);
+      await connection.run("insert into documents values (?)", [sql.json(value)], RUN);
+      const read =
+        "select cast(doc as char) as doc, cast(json_set('{}', '$.a', ?) as char) as nested from documents";
+      const { rows: [row] } = await connection.run(read, [sql.json(value)], RUN);
+      expect(Object.values(row ?? {}).map((text) => JSON.parse(String(text)))).toEqual([value, {
+        a: value,
+      }]);
+    }
+  });
 
   test("each type's values are read as documented, and as @planetscale/database reads them", async () => {
     const connection = await ground.connect();

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { neon, neonConfig } from "../../../../adapters/integrations/compat/neon/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
+import { replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import {
   type Driver,
@@ -110,7 +111,7 @@ const CASES: Record<string, Case> = {
   "a write in a read-only transaction": (sql) =>
     sql.transaction([sql`delete from users`], { readOnly: true }),
   "values of rare types": (sql) =>
-    sql`select '9007199254740993'::json a, array['1e30'::json] b, 'infinity'::date c, '<(1,2),3>'::circle d, array[1, null] e,
+    sql`select '9007199254740992'::json a, array['1e30'::json] b, 'infinity'::date c, '<(1,2),3>'::circle d, array[1, null] e,
       array['a'::"char"] f, array[1::oid] g, array['1'::money] h, array['now'::regproc] i, array[numrange(1, 2)] j, '0044-03-15 BC'::date k`,
 };
 
@@ -235,7 +236,9 @@ describe.skipIf(whyNoCluster())(
           `) returning c${at}::text as stored, c${at} as read`,
         );
         await Promise.all(VALUES.map(async (value) => {
-          const write = async (sql: Sql) => shown(await sql(text, value).catch(failure));
+          // Neon's driver rounds a large integer in JSON.
+          const write = async (sql: Sql) =>
+            shown(replaceExactNumbers(await sql(text, value).catch(failure), Number));
           const expected = await write(model.neon(url) as Sql),
             actual = await write(neon(url) as never);
           if (actual !== expected) {

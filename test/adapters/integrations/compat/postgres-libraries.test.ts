@@ -265,7 +265,8 @@ describe.skipIf(whyNoCluster())(
     const server = new TestServer(0);
     const connection = { TimeZone: "America/New_York" },
       OPTIONS = { connection, onnotice: () => {} };
-    beforeAll(() => void vi.stubEnv("TZ", "Asia/Tokyo"));
+    // In another zone postgres.js 3 shifts a `timestamp` (`postgres-times.test.ts`).
+    beforeAll(() => void vi.stubEnv("TZ", "America/New_York"));
     afterAll(() => void vi.unstubAllEnvs());
 
     const clear = () =>

@@ -13,7 +13,7 @@ import type { Plan } from "./plan.ts";
 
 /** The strings of a `raw` statement, and bytes without a description, are sent unchanged. */
 export function encode(
-  { params, options, format, hasRawStrings }: Step,
+  { params, format, hasRawStrings }: Step,
   { statement, facts }: Plan,
   map: TypeMap,
   types: readonly number[] | undefined = statement?.description.types,
@@ -24,15 +24,8 @@ export function encode(
     if (typeof value === "string" ? hasRawStrings : !types && value instanceof Uint8Array) continue;
     try {
       const type = types?.[i] ?? 0;
-      if (typeof value === "object" && value !== null) {
-        if (map.joinsArray(value, type) && facts.listItems.has(i)) {
-          throw new TypeError(ARRAY_IN_LIST);
-        }
-        map.noteParameter(
-          value,
-          type,
-          options.settings?.entries.find(([name]) => name === "timezone")?.[1],
-        );
+      if (typeof value === "object" && map.joinsArray(value, type) && facts.listItems.has(i)) {
+        throw new TypeError(ARRAY_IN_LIST);
       }
       const encoded = map.encodeIn(format, value, type);
       if (encoded !== value) values[i] = encoded;

@@ -7,6 +7,8 @@
  */
 
 import { copyRefused } from "../../../../shared/postgres/protocol/failure.ts";
+import { withDates } from "../../../../shared/postgres/sql/date-parameters.ts";
+import type { TimeZone } from "../../../../shared/postgres/types/time-zone.ts";
 import { typesToLookUp } from "../../../../shared/postgres/types/domains.ts";
 import {
   BYTEA,
@@ -27,7 +29,7 @@ import {
   typesAgainstGuess,
 } from "./parameter-types.ts";
 import { Plan, Statement } from "./plan.ts";
-import { type SessionTracker, setsZone } from "./session-tracker.ts";
+import type { SessionTracker } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
 import { asTrial, type TrialContext } from "./trial.ts";
 import { MAX_CHECKED_PARAMS, MAX_CHECKED_STATEMENTS } from "./type-check.ts";
@@ -51,6 +53,8 @@ export interface PlanningContext extends TrialContext {
   readonly prepares: boolean;
   /** Provides the cache key of the settings under which the next statement is parsed. */
   readonly settings: Pick<SessionTracker, "keyWith" | "hasUsualPlans">;
+  /** The zone among the step's session settings, unless the server has reported it. */
+  unreportedZone(step: Step): TimeZone | undefined;
 }
 
 /** Plans a step and encodes its values. `isDescribed`: its Describe has just completed. Throws a `Failure`. */
@@ -61,7 +65,7 @@ export function planStep(
   isDescribed = false,
 ): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
-  if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
+  prepareDates(step, context);
   // After a Describe it parses again, because behind a pooler the next round trip may reach another session.
   let plan = statement
     ? new Plan("unnamed", "certain", statement, statement.description.types)
@@ -85,8 +89,15 @@ export function planStep(
   return step.plan = plan;
 }
 
-function datesAsTexts({ params }: Step, { types }: PlanningContext): unknown[] {
-  return params.map((value) => types.inZone(value));
+function prepareDates(step: Step, context: PlanningContext): void {
+  const { types, status } = context;
+  step.ownZone = step.options.settings && context.unreportedZone(step);
+  types.sessionZone = step.ownZone ?? status.reportedZone;
+  step.assumedZone = status.isUnreported && !step.ownZone ? status.reportedZone : undefined;
+  const changed = withDates(step.text, step.params, types);
+  if (changed === undefined) return;
+  step.text = changed.text;
+  step.params = changed.params;
 }
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
@@ -214,9 +225,9 @@ function mayKeepTypes(
   context: PlanningContext,
 ): boolean {
   const raw = hasRawStrings || format?.keepsJsonTexts === true;
-  const { prepare, mayStay, settings } = options;
+  const { prepare, mayStay } = options;
   return prepare && mayStay !== false && context.prepares &&
-    areTypesStable(description, params, raw, context.status.isUtc && !setsZone(settings));
+    areTypesStable(description, params, raw, context.types.sessionZone.isUtc);
 }
 
 function isWorthPreparing(

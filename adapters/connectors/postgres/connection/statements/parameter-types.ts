@@ -10,6 +10,7 @@
  * @module
  */
 
+import { isJsonValue } from "../../../../../src/model/values/json-value.ts";
 import { isJsDateText } from "../../../../shared/postgres/types/date-texts.ts";
 import { isDate } from "../../../../shared/postgres/types/is-date.ts";
 import {
@@ -117,7 +118,7 @@ export function canBeGuessed(value: unknown, mayRunAgain: boolean): boolean {
     ? !dependsOnType(value)
     : typeof value === "number"
     ? mayRunAgain && !Object.is(value, -0)
-    : typeof unwrapped(value) === "boolean";
+    : typeof unwrapped(value) === "boolean" || isJsonValue(value);
 }
 
 /** Whether a value that was sent on a guess needs another encoding for its actual type. */
@@ -222,7 +223,9 @@ function declaredFor(value: unknown, type: number, raw: boolean): number | undef
   if (typeof value === "string") return raw ? 0 : declaredForText(value, type);
   if (type === BOOL && typeof unwrapped(value) === "boolean") return type;
   if (Array.isArray(value)) return declaredForArray(value, type);
-  if (typeof value === "object") return isJson(type) && isPlain(value) ? 0 : undefined;
+  if (typeof value === "object") {
+    return isJson(type) && (isPlain(value) || isJsonValue(value)) ? 0 : undefined;
+  }
   return isNumber(type) || WRITTEN_AS_GIVEN.has(type) || DATE_TYPES.includes(type) ? 0 : undefined;
 }
 
@@ -238,8 +241,11 @@ function declaredForArray(items: readonly unknown[], type: number): number | und
   // An empty array must be declared, because `{}` is also an empty JSON object.
   let declared = items.length === 0 ? type : 0;
   for (const item of items) {
-    // A `Date` is encoded alike for all date types.
-    if (isDate(item) && DATE_TYPES.includes(element)) continue;
+    if (isDate(item) && DATE_TYPES.includes(element)) {
+      // If the column has changed, the server's cast between the two timestamp types keeps the instant.
+      if (element !== DATE) declared = type;
+      continue;
+    }
     const one = Array.isArray(item)
       ? declaredForArray(item, type)
       : declaredFor(item, element, false);

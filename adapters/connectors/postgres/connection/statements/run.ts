@@ -269,13 +269,13 @@ export class Run implements Request {
   }
 
   /**
-   * Whether the step may change the date format unnoticed: a new DateStyle or TimeZone is reported only at
-   * ReadyForQuery. Any statement may set them in a function, but only non-ISO dates would then be misread.
+   * Whether the step may change how dates are read and written: a new DateStyle or TimeZone is reported only at
+   * ReadyForQuery. Any statement may set them in a function, which is taken into account only for non-ISO dates.
    */
   #mayChangeOutput(at: number): boolean {
     const { pipeline, status, descriptions } = this.#sender;
-    const change = this.steps[at]?.outputChange;
-    if (change === "style" || change === "perhaps") return true;
+    const { plan, params = [] } = this.steps[at] ?? {};
+    if (plan?.facts.outputChange(params) !== undefined) return true;
     const isBegin = at === 0 && !pipeline.inTransaction;
     const { dateStyle } = pipeline.state === "startup" ? descriptions : status;
     return !isBegin && this.steps[at]?.options !== COMMAND &&
@@ -362,8 +362,10 @@ export class Run implements Request {
   }
 
   #decode(failure: Failure | undefined): void {
+    const { status } = this.#sender, { unreportedZone } = status;
     for (const [at, step] of this.steps.slice(0, this.next).entries()) {
       try {
+        status.unreportedZone = step.rowZone;
         for (const result of step.results) step.decodeDeferred(result);
       } catch (error) {
         const reason = unreadable(error, "broken");
@@ -371,6 +373,7 @@ export class Run implements Request {
         return this.#settle(reason, at);
       }
     }
+    status.unreportedZone = unreportedZone;
     this.#settle(failure, this.next);
   }
 

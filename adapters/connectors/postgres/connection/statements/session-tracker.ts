@@ -23,14 +23,6 @@ import {
 } from "./parse-settings.ts";
 import { randomUuid } from "../../../../shared/runtimes/prerender.ts";
 
-/**
- * Whether the settings include a time zone. The server's reports do not show a transaction-local zone that ends before
- * ReadyForQuery.
- */
-export function setsZone(settings: SessionSettings | undefined): boolean {
-  return settings?.entries.some(([name]) => name === "timezone") === true;
-}
-
 /** Tracks the parse settings of one connection. */
 export class SessionTracker {
   /** The cache key of the settings under which the next statement is parsed. */

@@ -20,6 +20,8 @@ import { clientFailure } from "../../../../shared/postgres/protocol/failure.ts";
 import type { BindValue } from "../../../../shared/postgres/protocol/frontend.ts";
 import { parameterProblem, textProblem } from "../../../../shared/postgres/protocol/unsendable.ts";
 import { SHOW_FLOAT_DIGITS } from "../../../../shared/postgres/types/rows/float-digits.ts";
+import { zoneOfSettings, zoneSetBy } from "../../../../shared/postgres/sql/zone-settings.ts";
+import type { TimeZone } from "../../../../shared/postgres/types/time-zone.ts";
 import type { TypeMap } from "../../../../shared/postgres/types/type-map.ts";
 import { isUserDefinedType } from "../../../../shared/postgres/types/type-oids.ts";
 import type { Pipeline } from "../pipeline.ts";
@@ -30,7 +32,7 @@ import type { Descriptions } from "./descriptions.ts";
 import { type PlanningContext, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
 import type { ExecMode, Plan, Statement } from "./plan.ts";
-import { SessionTracker, setsZone } from "./session-tracker.ts";
+import { SessionTracker } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { endsSavepoint, EXPLAIN } from "./trial.ts";
 import { endSavepoint, RELEASE, SAVEPOINT, writeCheck } from "./type-check.ts";
@@ -115,6 +117,12 @@ export class StatementSender implements PlanningContext {
       : undefined;
   }
 
+  unreportedZone(step: Step): TimeZone | undefined {
+    const isReported = this.pipeline.inTransaction && !this.missingSettings(step);
+    const { settings } = step.options;
+    return isReported || settings?.isApplied ? undefined : zoneOfSettings(settings?.entries);
+  }
+
   /** Whether a trial's savepoint has to be released before the step. */
   needsRelease({ text }: Step): boolean {
     return this.hasSavepoint && !endsSavepoint(text);
@@ -182,8 +190,8 @@ export class StatementSender implements PlanningContext {
     }
     step.begin(statement);
     if (this.hasSavepoint) this.#leaveSavepoint(step, plan);
-    step.outputChange = facts.outputChange(params) ??
-      (settings && setsZone(settings) ? "zone" : undefined);
+    step.outputChange = facts.outputChange(params) ?? (step.ownZone && "zone");
+    if (step.outputChange !== undefined) step.ownZone = zoneSetBy(text, params) ?? step.ownZone;
     const isParsed = mode !== "prepared" && mode !== "simple";
     if (mode === "prepare" && statement) this.cache.prepare(statement, this.status.isPooled);
     if (isParsed && this.cache.closing.length > 0) {
@@ -309,6 +317,7 @@ export class StatementSender implements PlanningContext {
       this.types.ownTypes.hasFailedGuess = true;
       return "perhaps";
     }
+    if (this.#hasAssumedOtherZone(step)) return "perhaps";
     if (basis === "certain" || !statement) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
@@ -316,6 +325,12 @@ export class StatementSender implements PlanningContext {
     }
     if (error?.code === undefined || isBound) return "none";
     return this.#doubtCachedTypes(step, mode, statement, error.code);
+  }
+
+  /** Whether a read that was sent with the login has values for another zone than the login has reported. */
+  #hasAssumedOtherZone({ assumedZone, params }: Step): boolean {
+    return assumedZone !== undefined && assumedZone.name !== this.status.reportedZone.name &&
+      params.length > 0;
   }
 
   /** Whether a string may have been sent unquoted for a domain over JSON. */

@@ -9,7 +9,7 @@
 import { Buffer } from "node:buffer";
 import { int32At, malformed, valueLengthAt } from "../../protocol/backend.ts";
 import { MAX_DIMENSIONS } from "../arrays.ts";
-import { DAY_MS, localDate } from "../dates.ts";
+import { DAY_MS, type WallClock } from "../dates.ts";
 import type { TypeMap } from "../type-map.ts";
 import { BYTEA, DATE, ELEMENT_TYPES, FLOAT8, TIMESTAMP, TIMESTAMPTZ } from "../type-oids.ts";
 import { float8Reader } from "./float-digits.ts";
@@ -32,7 +32,6 @@ const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
     const days = readInt4(bytes, from, to);
     return infinityOf(days) ?? new Date((days + EPOCH_DAYS) * DAY_MS);
   }],
-  [TIMESTAMP, readTimestamp],
   [TIMESTAMPTZ, (bytes, from, to) => {
     const ms = readMs(bytes, from, to);
     return Number.isFinite(ms) ? new Date(ms) : ms;
@@ -49,6 +48,8 @@ export function binaryReader(
   if (!types.isBuiltIn(type) || !types.isBuiltIn(element ?? type)) return undefined;
   const one = withFloats && (element ?? type) === FLOAT8
     ? float8Reader(types.settings)
+    : (element ?? type) === TIMESTAMP
+    ? timestampReader(types.wallClock)
     : READERS.get(element ?? type);
   if (element === undefined) return one;
   const read = STRING_TYPES.includes(element) ? readString : one;
@@ -82,9 +83,11 @@ function infinityOf(high: number): number | undefined {
   return high === 2_147_483_647 || high === -2_147_483_648 ? high * Infinity : undefined;
 }
 
-function readTimestamp(bytes: Buffer, from: number, to: number): Date | number {
-  const ms = readMs(bytes, from, to), days = Math.floor(ms / DAY_MS);
-  return Number.isFinite(ms) ? localDate(days, ms - days * DAY_MS) : ms;
+export function timestampReader(clock: WallClock): ValueReader {
+  return (bytes, from, to) => {
+    const ms = readMs(bytes, from, to), days = Math.floor(ms / DAY_MS);
+    return Number.isFinite(ms) ? clock(days, ms - days * DAY_MS) : ms;
+  };
 }
 
 /** The layout (`array_send`): dimension count, flags, element type; size and lower bound per dimension; elements. */

@@ -18,7 +18,9 @@ import {
   UUID,
   VARCHAR,
 } from "../type-oids.ts";
+import { localDate } from "../dates.ts";
 import type { TypeMap } from "../type-map.ts";
+import { timestampReader } from "./binary-format.ts";
 import { readString } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
 import { OPEN_BRACE, OPEN_BRACKET } from "./ascii.ts";
@@ -50,6 +52,8 @@ export function rawValueReader(
         ? read(bytes, from, to)
         : readString(bytes, from, to);
   }
-  const isTimestamp = type === TIMESTAMP || type === TIMESTAMPTZ;
-  return isTimestamp && allowsTimestamp ? read : undefined;
+  if (!allowsTimestamp) return undefined;
+  // `pg` reads a `timestamp` in the zone of the process.
+  if (type === TIMESTAMP) return timestampReader(localDate);
+  return type === TIMESTAMPTZ ? read : undefined;
 }

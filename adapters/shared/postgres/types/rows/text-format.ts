@@ -6,7 +6,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { DAY_MS, daysOf, localDate } from "../dates.ts";
+import { DAY_MS, daysOf, type WallClock } from "../dates.ts";
 import type { TypeMap } from "../type-map.ts";
 import {
   BOOL,
@@ -51,13 +51,13 @@ export function textReader(type: number, types: TypeMap): ValueReader {
   const plain = parsingReader(types.codecOf(type)?.decodeText);
   const element = ELEMENT_TYPES.get(type);
   if (!types.isBuiltIn(type)) return plain;
-  types.noteColumn(type);
   if (element !== undefined && types.isBuiltIn(element) && delimiterOf(element) === ",") {
     const read = textReader(element, types);
     return (bytes, from, to) => readFlatArray(bytes, from, to, read) ?? plain(bytes, from, to);
   }
   if (DATE_TYPES.includes(type)) {
-    return (bytes, from, to) => readIsoDate(bytes, from, to) ?? plain(bytes, from, to);
+    const { wallClock } = types;
+    return (bytes, from, to) => readIsoDate(bytes, from, to, wallClock) ?? plain(bytes, from, to);
   }
   if (type !== BYTEA) return READERS.get(type) ?? plain;
   return (bytes, from, to) => readHex(bytes, from, to) ?? plain(bytes, from, to);
@@ -81,7 +81,7 @@ function readHex(bytes: Buffer, from: number, to: number): Buffer | undefined {
  * Parses `2026-07-01` with an optional time (` 10:00:00`), fraction (`.123456`) and offset (`+02` or `+05:30`). Returns
  * `undefined` for other forms.
  */
-function readIsoDate(bytes: Buffer, from: number, to: number): Date | undefined {
+function readIsoDate(bytes: Buffer, from: number, to: number, clock: WallClock): Date | undefined {
   const isDay = to === from + 10;
   // 67 is the `C` of a trailing `BC`.
   if ((!isDay && to < from + 19) || bytes[from + 4] !== MINUS || bytes[to - 1] === 67) {
@@ -98,7 +98,7 @@ function readIsoDate(bytes: Buffer, from: number, to: number): Date | undefined 
       ms += unit * ((bytes[at] as number) - ZERO);
     }
   }
-  if (at === to) return localDate(days, ms);
+  if (at === to) return clock(days, ms);
   const hasMinutes = at + 6 === to && bytes[at + 3] === COLON;
   if (at + 3 !== to && !hasMinutes) return undefined;
   const offset = (pairAt(bytes, at + 1) * 60 + (hasMinutes ? pairAt(bytes, at + 4) : 0)) * 60_000;

@@ -191,7 +191,7 @@ describe.skipIf(missing)(`values over HTTP ${missing ?? ""}`, () => {
   test.each([
     ["timestamptz '2026-01-01 10:00Z'", "2026-01-01T10:00:00.000Z"],
     ["timestamptz '2026-01-01 10:00:00.1234Z'", "2026-01-01T10:00:00.123400Z"],
-    ["timestamp '2026-01-01 10:00'", "2026-01-01T10:00:00.000-05:00"],
+    ["timestamp '2026-01-01 10:00'", "2026-01-01T10:00:00.000Z"],
     ["date '2026-01-01'", "2026-01-01T00:00:00.000Z"],
     ["timestamptz 'infinity'", "Infinity"],
   ])("%s is %s", async (expression, text) => {

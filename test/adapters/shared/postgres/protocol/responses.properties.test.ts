@@ -80,6 +80,7 @@ async function play(turns: readonly Buffer[], cuts: readonly number[] = []): Pro
     descriptions: new Descriptions(),
     ownTypes: new UserDefinedTypes(),
     recentReport: new RecentReport(),
+    lastLogin: {},
   });
   const outcomes: unknown[] = [];
   try {

@@ -4,8 +4,13 @@ import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
-import { readInstant, writeInstant } from "../../../../../adapters/shared/postgres/types/dates.ts";
+import {
+  localDate,
+  readInstant,
+  writeInstant,
+} from "../../../../../adapters/shared/postgres/types/dates.ts";
 import { PG_PARSERS } from "../../../../../adapters/shared/postgres/types/pg-values.ts";
+import { timeZoneOf } from "../../../../../adapters/shared/postgres/types/time-zone.ts";
 import { TypeMap } from "../../../../../adapters/shared/postgres/types/type-map.ts";
 import { ELEMENT_TYPES } from "../../../../../adapters/shared/postgres/types/type-oids.ts";
 import type { Connection } from "../../../../../src/ports/connector.ts";
@@ -196,7 +201,7 @@ describe.skipIf(missing)(`a round trip ${missing ?? ""}`, () => {
 });
 
 test("every decoder returns or throws an Error for truncated or long text, with no stack overflow", async () => {
-  const types = new TypeMap({}, { dateStyle: "SQL, DMY", timeZone: "Europe/Berlin" });
+  const types = new TypeMap({}, { dateStyle: "SQL, DMY", timeZone: timeZoneOf("Europe/Berlin") });
   const decoders = [...ELEMENT_TYPES].flat()
     .flatMap((type) => [types.codecOf(type)?.decodeText, PG_PARSERS[type]])
     .filter((decode) => decode !== undefined);
@@ -246,7 +251,10 @@ test("timestamps are written like toISOString() and parsed like new Date(), with
       const [day = "", time = ""] = at.toISOString().replace("Z", "987").split("T");
       const text = `${day} ${time.slice(0, digits === 0 ? 8 : 9 + digits)}${offset}`;
       expect(writeInstant(at)).toBe(at.toISOString());
-      expect([readInstant(text), readInstant(day)]).toEqual([new Date(text), new Date(day)]);
+      expect([readInstant(text, localDate), readInstant(day, localDate)]).toEqual([
+        new Date(text),
+        new Date(day),
+      ]);
     }),
     { numRuns: 5_000 },
   );

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { neon } from "../../../../../adapters/connectors/neon/mod.ts";
 import { connect, postgres } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { remote } from "../../../../../adapters/connectors/remote/mod.ts";
+import { neon as neonDropIn } from "../../../../../adapters/integrations/compat/neon/mod.ts";
 import dropIn from "../../../../../adapters/integrations/compat/postgres/mod.ts";
 import { copyFrom } from "../../../../../adapters/integrations/copy/mod.ts";
 import { drizzle } from "../../../../../adapters/integrations/drizzle/mod.ts";
@@ -209,6 +210,41 @@ describe.skipIf(whyNoCluster())("large integers in JSON", () => {
       expect.any(ExactNumber),
     );
     expect(await first(db.query("select to_json(id) from t"))).toStrictEqual(exact);
+  });
+
+  test.each(VERSIONS)("so does camel of postgres.js $version", async ({ driver, postgresJs }) => {
+    await using db = connect(postgresJs(cluster.primary.url(), { transform: driver.camel }));
+    expect(await first(db.query("select jsonb from t"))).toStrictEqual({
+      seen: false,
+      userId: exact,
+    });
+  });
+
+  test("sql.in takes more of them than a statement takes parameters", async () => {
+    await using db = connect(cluster.primary.url());
+    const ids = Array.from({ length: 70_000 }, () => exact);
+    expect(await first(db.sql`select id from t where id ${sql.in(ids)}`)).toBe(ID);
+  });
+
+  test("a key that was stored for a request with the rounded number matches", async () => {
+    await using db = connect(cluster.primary.url());
+    const call = (id: unknown) =>
+      db.transaction(
+        (tx) => first(tx.query("update t set label = concat(label, 'x') returning label")),
+        {
+          idempotencyKey: "request",
+          request: { id },
+        },
+      );
+    expect([await call(Number(ID)), await call(exact)]).toEqual(["x", "x"]);
+  });
+
+  test("the drop-in for Neon's driver saves it back", async () => {
+    await using db = connect(cluster.primary.url());
+    const tag = neonDropIn(db);
+    const doc = (await tag`select jsonb from t`)[0]?.["jsonb"];
+    await tag`update t set jsonb = ${{ ...doc, seen: true }} where id = ${doc.user_id}`;
+    expect(await stored("jsonb")).toEqual([SEEN]);
   });
 
   test("Drizzle saves it back, and finds a row by it", async () => {

@@ -133,7 +133,7 @@ ${
     )
   }
 
-\`holdfast/neon\` does not know a parameter's type: it writes an array as a PostgreSQL array unless it is cast to JSON, and bytes as \`bytea\`.
+\`holdfast/neon\` does not know a parameter's type: it writes a number as its digits, also for a date, and bytes as \`bytea\`.
 
 ## MySQL at PlanetScale
 

@@ -11,6 +11,7 @@ import { readJson } from "../../../../../adapters/shared/postgres/types/rows/doc
 import { readFloat } from "../../../../../adapters/shared/postgres/types/rows/numbers.ts";
 import { beginRow } from "../../../../../adapters/shared/postgres/types/rows/strings.ts";
 import type { ValueReader } from "../../../../../adapters/shared/postgres/types/rows/text-format.ts";
+import { timeZoneOf } from "../../../../../adapters/shared/postgres/types/time-zone.ts";
 import { TypeMap } from "../../../../../adapters/shared/postgres/types/type-map.ts";
 import { parseDocument, sourceOf } from "../../../../../adapters/shared/web/exact-json.ts";
 import type { Row } from "../../../../../src/model/result.ts";
@@ -22,7 +23,6 @@ const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const PREPARED = { prepare: true }, RAW = { prepare: true, raw: true };
-const CODECS = new TypeMap({}, { dateStyle: "ISO, MDY", timeZone: undefined });
 
 const between = (min: number, max: number): fc.Arbitrary<number> => fc.integer({ min, max });
 const decimal = fc.stringMatching(/^-?(?:0|[1-9]\d{0,18})(?:\.0{0,6}\d{1,18})?$/);
@@ -168,9 +168,10 @@ describe.skipIf(missing)(`result formats ${missing ?? ""}`, () => {
           RAW,
         );
         const { rows, fields } = await connection.run(text, [], RAW);
+        const codecs = new TypeMap({}, { dateStyle: "ISO, MDY", timeZone: timeZoneOf(timezone) });
         const expected = rows.map((row) =>
           Object.fromEntries(fields.map((field, i) => {
-            const parse = CODECS.codecOf(field.type)?.decodeText ?? String;
+            const parse = codecs.codecOf(field.type)?.decodeText ?? String;
             return [field.name, row[i] === null ? null : parse(row[i] as string)];
           }))
         );

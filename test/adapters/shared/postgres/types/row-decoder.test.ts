@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RowDecoder } from "../../../../../adapters/shared/postgres/types/row-decoder.ts";
+import { UTC } from "../../../../../adapters/shared/postgres/types/time-zone.ts";
 import { TypeMap } from "../../../../../adapters/shared/postgres/types/type-map.ts";
 import { UserDefinedTypes } from "../../../../../adapters/shared/postgres/types/user-defined-types.ts";
 
@@ -14,7 +15,7 @@ function readerOf(types: number[]) {
   const decoder = new RowDecoder(
     types.map((type, i) => ({ name: `c${i}`, type, table: 0, number: 0, size: -1, modifier: -1 })),
     {
-      types: new TypeMap({}, { dateStyle: "ISO, MDY", timeZone: undefined }),
+      types: new TypeMap({}, { dateStyle: "ISO, MDY", timeZone: UTC }),
       ownTypes: new UserDefinedTypes(),
       transform: undefined,
     },

@@ -93,10 +93,8 @@ describe.skipIf(whyNoCluster())("values", () => {
   let cluster: Cluster;
   let double: Double;
   let far: Far;
-  const warn = vi.spyOn(console, "warn");
   beforeAll(async () => {
     vi.stubEnv("TZ", "America/New_York");
-    warn.mockImplementation(() => {});
     cluster = await startCluster({ replicas: 0 });
     await cluster.primary.query(`
       alter role all set timezone = 'Asia/Tokyo'; create extension citext;
@@ -113,20 +111,6 @@ describe.skipIf(whyNoCluster())("values", () => {
     await cluster?.stop();
   });
   const own = (options: Options = {}) => postgres({ url: cluster.primary.url(), ...options });
-
-  // The first test, because a process warns once.
-  test("the first Date that does not come back the same raises a warning", async () => {
-    const echo = "select $1::timestamp";
-    await using db = connect(own());
-    await using inUtc = connect(own({ timestamp: "utc" }));
-    await db.query("select $1::timestamptz", [AT]);
-    await inUtc.query(echo, [AT]);
-    expect(await first(db.session({ settings: { timezone: "America/Toronto" } }).query(echo, [AT])))
-      .toEqual(AT);
-    expect(warn).not.toHaveBeenCalled();
-    for (let i = 0; i < 2; i++) expect(await first(db.query(echo, [AT]))).not.toEqual(AT);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('timestamp: "utc"')]]);
-  });
 
   describe.each<[string, (options?: Options) => Connector]>([
     ["postgres", own],
@@ -255,12 +239,8 @@ describe.skipIf(whyNoCluster())("values", () => {
       }
     });
 
-    test("an empty array takes the form of its column", async () => {
-      // Neon's API does not report the types of parameters.
-      if (name !== "neon") expect(await STORES.query(db, "json", [])).toBe("[]");
-      for (const type of ["text", "text[]", "scores", "doc[]"]) {
-        expect(await STORES.query(db, type, [])).toBe("{}");
-      }
+    test("an empty array is one of an array domain", async () => {
+      for (const type of ["scores", "doc[]"]) expect(await STORES.query(db, type, [])).toBe("{}");
     });
 
     test("an array in `in (…)` is refused for a text, and compared with an array", async () => {

@@ -1,0 +1,53 @@
+/**
+ * Prepares the `Date`s of a statement for a connector that declares them as `timestamptz`. The server casts that type to
+ * `date` in the session's zone, so midnight in UTC would be the day before in America, and equal no day in Europe.
+ *
+ * @module
+ */
+
+import type { BoundText } from "../../../../src/model/transaction.ts";
+import type { TimeZone } from "../types/time-zone.ts";
+import { asIfCast, asTextIn, isDay, UndeclaredTime } from "../types/timestamp-zone.ts";
+import type { TypeMap } from "../types/type-map.ts";
+import { factsOf } from "./text-facts.ts";
+
+/** What to send in place of the statement, in the codecs' `sessionZone`. `undefined`: it is right as it is. */
+export function withDates(
+  text: string,
+  params: readonly unknown[],
+  { option, sessionZone, serializesDates }: TypeMap,
+): BoundText | undefined {
+  if (option !== undefined) return { text, params: params.map((one) => asTextIn(option, one)) };
+  if (sessionZone.isUtc) {
+    // A text saves the Describe that the type of an undeclared time would need.
+    if (!params.some(suitsEveryType)) return undefined;
+    return { text, params: params.map((one) => suitsEveryType(one) ? one.toString() : one) };
+  }
+  const hasDay = params.some(isDay) && !serializesDates;
+  return hasDay ? withUndeclaredDays(text, params, sessionZone) : undefined;
+}
+
+function suitsEveryType(value: unknown): value is UndeclaredTime {
+  return value instanceof UndeclaredTime && value.isInUtc;
+}
+
+/**
+ * Leaves each `Date` at midnight in UTC undeclared where the statement gives it a type. A parameter has one type, so each
+ * further occurrence becomes a parameter of its own.
+ */
+function withUndeclaredDays(text: string, given: readonly unknown[], zone: TimeZone): BoundText {
+  const places = factsOf(text).places.filter(({ index }) => isDay(given[index]));
+  const changed = new Set(places.filter(({ hasType }) => hasType).map(({ index }) => index));
+  const params = [...given], seen = new Set<number>();
+  let written = "", from = 0;
+  for (const { index, start, end, hasType } of places) {
+    if (!changed.has(index)) continue;
+    const date = given[index] as Date, value = hasType ? asIfCast(date, zone) : date;
+    if (seen.has(index)) {
+      written += `${text.slice(from, start)}$${params.push(value)}`;
+      from = end;
+    } else params[index] = value;
+    seen.add(index);
+  }
+  return { text: written + text.slice(from), params };
+}
