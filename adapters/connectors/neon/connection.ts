@@ -314,7 +314,7 @@ export class NeonConnection extends HealthChecks implements Connection {
         send: ([encoded], zoneCheck) =>
           isOnSession
             ? this.#sendOnSession(encoded as Encoded, options, running, secrets)
-            : this.#sendOverHttp(encoded as Encoded, zoneCheck, options, running, secrets),
+            : this.#sendOverHttp([encoded as Encoded, zoneCheck], options, running, secrets),
       });
       const decode = (answer: Answer): Answer =>
         withValues(answer, this.#readingIn(zone, options), options);
@@ -361,8 +361,7 @@ export class NeonConnection extends HealthChecks implements Connection {
   }
 
   async #sendOverHttp(
-    encoded: Encoded,
-    zoneCheck: EncodedStatement | undefined,
+    [encoded, zoneCheck]: readonly [Encoded, EncodedStatement | undefined],
     options: NeonRunOptions,
     running: RunningRequest,
     secrets: Secrets,

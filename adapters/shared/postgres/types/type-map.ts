@@ -200,10 +200,7 @@ export class TypeMap {
     if (given instanceof UndeclaredTime) return this.#encodeTime(given, type);
     const value = typeof given === "object" ? unwrapped(given) : given;
     if (value === null) return null;
-    // The `sql.json()` of postgres.js holds a value, never a JSON text.
-    if (value !== given && typeof value === "string" && isJson(type) && this.isBuiltIn(type)) {
-      return JSON.stringify(value);
-    }
+    if (value !== given && this.#isJsonString(value, type)) return JSON.stringify(value);
     if (value === undefined) throw new TypeError("Undefined values are not allowed");
     // The server infers the type of a bigint beyond 64 bits. Encoding it as a string keeps its digits for any type.
     const isHuge = typeof value === "bigint" && typeHint(value) === 0;
@@ -220,6 +217,11 @@ export class TypeMap {
     if (bytes !== undefined && encode === BUFFER.encode) return bytes;
     if (encode !== undefined) return encode(bytes ?? value);
     return Array.isArray(value) && GEOMETRIC.has(type) ? String(value) : knownText(value);
+  }
+
+  /** For the value of a wrapper: the `sql.json()` of postgres.js holds a value, never a JSON text. */
+  #isJsonString(value: unknown, type: number): boolean {
+    return typeof value === "string" && isJson(type) && this.isBuiltIn(type);
   }
 
   #encodeTime(time: UndeclaredTime, type: number, format?: ValueFormat): BindValue {

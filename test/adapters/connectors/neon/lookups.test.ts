@@ -1,6 +1,7 @@
 /** The requests in which the connector learns the session's time zone and the types of parameters. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import type * as Neon from "../../../../adapters/connectors/neon/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Double, startDouble } from "./double.ts";
@@ -11,7 +12,7 @@ describe.skipIf(whyNoCluster())("holdfast/neon", () => {
   let cluster: Cluster;
   let double: Double;
   /** Of a process that has made no call yet. */
-  let connect: typeof import("../../../../adapters/connectors/neon/mod.ts").connect;
+  let connect: typeof Neon.connect;
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0 });
     double = await startDouble(cluster.primary.port);
@@ -71,7 +72,7 @@ describe.skipIf(whyNoCluster())("holdfast/neon", () => {
 
   test("does not repeat a write whose zone cannot be read afterwards", async () => {
     const failing: typeof fetch = (url, init) =>
-      String(init?.body).includes("current_setting('TimeZone')")
+      JSON.stringify(init?.body).includes("current_setting('TimeZone')")
         ? Promise.reject(Object.assign(new Error("refused"), { code: "ECONNREFUSED" }))
         : fetch(url, init);
     await using db = connect({ ...double.options(), fetch: failing });

@@ -42,7 +42,8 @@ const isJson = ({ type }: Stored) => /^(?:jsonb?|document)$/.test(type);
 
 /** What does not come back. docs/reference/types.md lists the same, with what to write. */
 const EXCEPTIONS: Record<string, (trip: Trip) => boolean> = {
-  "microseconds in a Date": ({ type, text }) => /^timestamp/.test(type) && /\.\d{4}/.test(text),
+  "microseconds in a Date": ({ type, text }) =>
+    type.startsWith("timestamp") && /\.\d{4}/.test(text),
   "a timestamp in an hour that the session's clock skips": ({ isSkippedHour }) => isSkippedHour,
   "negative zero": ({ text }) => text === "-0",
   "the objects of holdfast/neon for a point and a circle": ({ type, connector }) =>

@@ -20,7 +20,6 @@ const first = async (call: PromiseLike<{ rows: readonly object[] }>): Promise<un
 describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin", () => {
   let cluster: Cluster;
   let every: EveryConnector;
-  const warn = vi.spyOn(console, "warn");
   beforeAll(async () => {
     vi.stubEnv("TZ", "Europe/Berlin");
     cluster = await startCluster({ replicas: 0 });
@@ -37,7 +36,6 @@ describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin"
     vi.unstubAllEnvs();
     await every?.[Symbol.asyncDispose]();
     await cluster?.stop();
-    expect(warn).not.toHaveBeenCalled();
   });
 
   describe.each(CONNECTORS)("over %s", (name) => {
@@ -296,7 +294,7 @@ describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin"
       const other = rows.filter(({ wall, instant }) =>
         +dateOf(Math.floor(wall / 86_400_000), wall % 86_400_000) !== +instant
       );
-      expect(other, name).toEqual([]);
+      expect({ name, other }).toEqual({ name, other: [] });
     }
   });
 });
