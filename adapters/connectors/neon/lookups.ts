@@ -22,9 +22,11 @@ export type Ask = (statements: readonly EncodedStatement[]) => Promise<readonly 
 const MAX_AGE_MS = 60_000;
 
 const ZONE = "select pg_catalog.current_setting('TimeZone')";
-const OTHER_ZONE = "holdfast: the time zone is ";
-/** Fails unless the zone has one of the names in `$1`. Plain SQL has no RAISE, but a text that is no number is quoted. */
-const ZONE_CHECK = `select ('${OTHER_ZONE}' || zone || ';')::int ` +
+/**
+ * Fails unless the zone has one of the names in `$1`. Plain SQL has no RAISE, but the error for a text that is no number
+ * quotes it. `$2` is random, so that no value of the statement can cause the same error.
+ */
+const ZONE_CHECK = "select ('holdfast: the time zone is ' || $2 || zone || $2)::int " +
   "from pg_catalog.current_setting('TimeZone') as zone where zone <> all($1::text[])";
 const UTC_NAMES = "{GMT,UTC,Etc/UTC,Etc/GMT}";
 
@@ -74,13 +76,13 @@ export class Lookups {
   ): Promise<T | undefined> {
     const zone = this.#zone?.value ?? earlier.zone;
     const names = zone.isUtc ? UTC_NAMES : `{${JSON.stringify(zone.name)}}`;
+    const mark = ` ${randomUuid()} `;
     try {
-      const sent = await send(zone, internal({ text: ZONE_CHECK, params: [names] }));
+      const sent = await send(zone, internal({ text: ZONE_CHECK, params: [names, mark] }));
       this.#learn(zone);
       return sent;
     } catch (error) {
-      const isOfCheck = error instanceof Failure && error.code === "22P02" && !error.report?.where;
-      const name = isOfCheck ? error.message.split(OTHER_ZONE)[1]?.split(";")[0] : undefined;
+      const name = error instanceof Failure ? error.message.split(mark)[1] : undefined;
       if (name === undefined) throw error;
       return void this.#learn(timeZoneOf(name));
     }
@@ -131,7 +133,7 @@ function rowsOf(answer: Answer | undefined): readonly RawRow[] {
 
 function kindOf([output, ofElements]: RawRow): TypeKind {
   if (output === "json_out" || output === "jsonb_out") return "json";
-  if ((ofElements ?? output) === "date_out") return "date";
+  if ((ofElements ?? output) === "timestamp_out") return "timestamp";
   return output === "array_out" ? "array" : "other";
 }
 

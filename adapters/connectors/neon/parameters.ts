@@ -8,7 +8,7 @@
 
 import { lazy } from "../../../src/model/lazy.ts";
 import { isPackedColumn, packColumn } from "../../../src/model/values/packed-column.ts";
-import { jsonOf } from "../../../src/model/values/parameter-rule.ts";
+import { hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import { wordsIn } from "../../../src/statement/lexer.ts";
 import { unencodable } from "../../shared/postgres/protocol/failure.ts";
@@ -25,10 +25,10 @@ import {
 import type { EncodedStatement } from "./http-query.ts";
 
 /**
- * What matters of a parameter's type. A domain counts as its base type, and `date` includes its arrays. `array`: of another
- * type. `any array`: of a type that is not known.
+ * What matters of a parameter's type. A domain counts as its base type, and `timestamp` includes its arrays. `array`: of
+ * another type. `any array`: of a type that is not known.
  */
-export type TypeKind = "json" | "date" | "array" | "any array" | "other";
+export type TypeKind = "json" | "timestamp" | "array" | "any array" | "other";
 
 /** By the index of the parameter. */
 export type TypeKinds = ReadonlyMap<number, TypeKind>;
@@ -36,9 +36,10 @@ export type TypeKinds = ReadonlyMap<number, TypeKind>;
 /** An array type reads a form feed as white space. JSON refuses it, where it would take `{}` for an object. */
 const EMPTY_ARRAY = "{\f}";
 
-/** Whether the text of a value depends on a time zone. */
-export function hasDate(value: unknown): boolean {
-  return Array.isArray(value) ? value.some(hasDate) : isDate(value);
+/** Whether the text of a value may depend on a time zone. A `toPostgres()` may return a `Date`. */
+export function mayHoldDate(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(mayHoldDate);
+  return isDate(value) || hasMethod(value, "toPostgres") && !hasMethod(value, "toJSON");
 }
 
 /**
@@ -91,13 +92,14 @@ function dayFor(
   index: number,
   inZone: UntypedEncoder,
 ): unknown {
-  if (kind === "date") {
+  if (kind === "timestamp") return value;
+  // The day is right for `date`, and its offset makes it right for `timestamptz`. A text may be cast to either.
+  if (kind !== undefined && kind !== "any array") {
     return untypedEncoder((date) => isDay(date) ? writeInstant(date) : String(inZone(date)))(value);
   }
-  if (kind !== undefined && kind !== "any array") return value;
   const reason =
     "A Date at midnight in UTC is another day in the session's time zone, and the statement " +
-    "does not show whether it is a date: cast the parameter to date or timestamptz";
+    "does not show whether it is a date: cast the parameter to date, timestamp or timestamptz";
   throw unencodable(index, new TypeError(reason));
 }
 
@@ -109,16 +111,17 @@ function isDayBehind(value: unknown, zone: TimeZone | TimestampZone): boolean {
 }
 
 /** `any($1)`, or a cast. */
-const SHOWS_TYPE = / (?:(?:any|all|some) \( \$(\d+) \)|\$(\d+) :: ([\w"]+)((?: \. [\w"]+)? \[)?)/g;
+const SHOWS_TYPE =
+  / (?:(?:any|all|some) \( \$(\d+) \)|\$(\d+) :: ([\w"]+)(?! with\b| \()((?: \. [\w"]+)? \[)?)(?= |$)/g;
 
 function kindsShownBy(text: string): TypeKinds {
   const kinds = new Map<number, TypeKind>();
-  for (
-    const [, listed, cast, name = "", array] of ` ${wordsIn(text).join(" ")}`.matchAll(SHOWS_TYPE)
-  ) {
+  const words = ` ${wordsIn(text).join(" ")}`;
+  // The first occurrence of a parameter gives it its type.
+  for (const [, listed, cast, name = "", array] of [...words.matchAll(SHOWS_TYPE)].reverse()) {
     const index = Number(listed ?? cast) - 1;
-    if (name === "date") kinds.set(index, "date");
-    else if (/^(?:timestamp(?:tz)?|text)$/.test(name)) kinds.set(index, "other");
+    if (name === "timestamp") kinds.set(index, "timestamp");
+    else if (/^(?:date|timestamptz|text)$/.test(name)) kinds.set(index, "other");
     else if (listed ?? array) kinds.set(index, "any array");
   }
   for (const index of jsonParameters(text)) kinds.set(index, "json");

@@ -18,6 +18,7 @@ import {
 import { isQuery } from "../../shared/postgres/sql/preparable.ts";
 import { PARSE_SETTINGS } from "../../shared/postgres/sql/tracked-settings.ts";
 import { zoneSetBy } from "../../shared/postgres/sql/zone-settings.ts";
+import { encode } from "../../shared/postgres/types/pg-values.ts";
 import { type TimeZone, UTC } from "../../shared/postgres/types/time-zone.ts";
 import {
   isTimestamp,
@@ -26,7 +27,7 @@ import {
 } from "../../shared/postgres/types/timestamp-zone.ts";
 import type { EncodedStatement } from "./http-query.ts";
 import type { Ask, Lookups } from "./lookups.ts";
-import { encodeStatement, hasDate, needsTypes, type TypeKinds } from "./parameters.ts";
+import { encodeStatement, mayHoldDate, needsTypes, type TypeKinds } from "./parameters.ts";
 
 /** A statement's text and parameters, as they are sent. */
 export type Encoded = Pick<EncodedStatement, "text" | "params">;
@@ -52,7 +53,7 @@ export interface Exchange {
   ) => Promise<readonly Answer[]>;
 }
 
-/** Raw answers, and for each the zone of its `timestamp`s. */
+/** Raw answers, and if any has a `timestamp`, the zone of each. */
 export interface ZonedAnswers {
   readonly answers: readonly Answer[];
   readonly zones: readonly TimeZone[];
@@ -62,24 +63,48 @@ export interface ZonedAnswers {
 export async function exchangeValues(exchange: Exchange): Promise<ZonedAnswers> {
   const { statements, options, option, lookups } = exchange;
   const text = statements[0]?.text ?? "";
-  const writesDates = !option &&
-    encoding(() => statements.some(({ params }) => params.some(hasDate)));
   // A caller of raw rows needs the zone only to pass it on (`typed-format.ts`).
   const readsDates = !option && (options.raw !== true || options.limit?.values !== undefined);
-  let zone = exchange.zone() ?? lookups.zone, answers: readonly Answer[] | undefined;
-  if (
-    !zone && mayCheck(exchange) && (writesDates || readsDates && lookups.expectsTimestamps(text))
-  ) {
-    answers = await lookups.assumingZone((assumed, check) => sendIn(exchange, assumed, check));
+  const expectsZone = readsDates && lookups.expectsTimestamps(text);
+  const answers =
+    await (expectsZone || statements.some(hasObjects)
+      ? sendWithLookups(exchange, expectsZone)
+      : exchange.send(statements.map(encodePrimitives)));
+  if (!readsDates || !answers.some(hasTimestamps)) return { answers, zones: [] };
+  lookups.noteTimestamps(text);
+  const zone = exchange.zone() ?? lookups.zone ?? await askAfterwards(exchange);
+  return { answers, zones: zonesOf(statements, zone).slice(1) };
+}
+
+function hasObjects({ params }: BoundText): boolean {
+  return params.some((value) => typeof value === "object" && value !== null);
+}
+
+function encodePrimitives({ text, params }: BoundText): Encoded {
+  return encoding(() => ({ text, params: params.map((value) => encode(value)) }));
+}
+
+function hasTimestamps({ fields }: Answer): boolean {
+  return fields.some(isTimestamp);
+}
+
+async function sendWithLookups(
+  exchange: Exchange,
+  expectsZone: boolean,
+): Promise<readonly Answer[]> {
+  const { statements, option, lookups } = exchange;
+  const writesDates = !option &&
+    encoding(() => statements.some(({ params }) => params.some(mayHoldDate)));
+  let zone = exchange.zone() ?? lookups.zone;
+  if (!zone && (writesDates || expectsZone) && mayCheck(exchange)) {
+    const answers = await lookups.assumingZone((assumed, check) =>
+      sendIn(exchange, assumed, check)
+    );
+    if (answers !== undefined) return answers;
     zone = lookups.zone;
   }
   if (!zone && writesDates) zone = await before(exchange, () => lookups.askZone(exchange.ask));
-  answers ??= await sendIn(exchange, zone ?? UTC);
-  if (readsDates && answers.some(({ fields }) => fields.some(isTimestamp))) {
-    lookups.noteTimestamps(text);
-    zone = exchange.zone() ?? zone ?? await askAfterwards(exchange);
-  }
-  return { answers, zones: zonesOf(statements, zone ?? UTC).slice(1) };
+  return await sendIn(exchange, zone ?? UTC);
 }
 
 /** Another statement may not run in a transaction, or has to be the first in it. */
@@ -170,9 +195,9 @@ async function askAfterwards({ lookups, ask, options }: Exchange): Promise<TimeZ
   }
 }
 
-function encoding<T>(encode: () => T): T {
+function encoding<T>(work: () => T): T {
   try {
-    return encode();
+    return work();
   } catch (error) {
     throw error instanceof Failure
       ? error

@@ -94,8 +94,8 @@ function builderOf(fields: readonly Field[]): RowBuilder | undefined {
 }
 
 /**
- * Encodes object parameters as `pg` does, and `undefined` as NULL. Binary values are passed unchanged, so that the
- * connector can encode them according to the parameter's type.
+ * Encodes object parameters as `pg` does, and `undefined` as NULL. Bytes and an empty list are passed unchanged, so
+ * that the connector can encode them for the parameter's type: a JSON column would take `{}` for an object.
  */
 export function parametersOf(
   params: readonly unknown[],
@@ -104,6 +104,7 @@ export function parametersOf(
   return params.map((value) => {
     if (value === undefined) return null;
     if (typeof value !== "object" || ArrayBuffer.isView(value)) return value;
+    if (Array.isArray(value) && value.length === 0) return value;
     try {
       return encodeObject(value);
     } catch (error) {

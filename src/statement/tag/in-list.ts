@@ -122,7 +122,7 @@ function isOfType(word: string): boolean {
 }
 
 /** A null among their arguments is meant. */
-const TAKE_NULL = ["coalesce", "ifnull", "array"];
+const TAKE_NULL = ["coalesce", "ifnull", "array", "case"];
 
 /** Whether a value means the same in an array. A `Date` does not: only as a parameter of its own is it a `timestamptz`. */
 function isArrayElement(value: unknown): boolean {

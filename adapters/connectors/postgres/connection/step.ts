@@ -17,6 +17,7 @@ import type {
   ServerWarning,
   ValueFormat,
 } from "../../../../src/model/result.ts";
+import type { BoundText } from "../../../../src/model/transaction.ts";
 import type { RunOptions } from "../../../../src/ports/connector.ts";
 import { answerOf, type Reply } from "../../../shared/postgres/protocol/answer.ts";
 import { int32At, malformed } from "../../../shared/postgres/protocol/backend.ts";
@@ -62,6 +63,8 @@ export const COMMAND: RunOptions = {
 export class Step implements RowSource {
   text: string;
   params: readonly unknown[];
+  /** The text and the parameters before their dates have changed them, for a new plan in another zone. */
+  given: BoundText | undefined;
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
   readonly format: ValueFormat | undefined;

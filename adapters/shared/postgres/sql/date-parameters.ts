@@ -5,26 +5,32 @@
  * @module
  */
 
+import { quietly } from "../../../../src/model/quietly.ts";
 import type { BoundText } from "../../../../src/model/transaction.ts";
+import { writeInstant } from "../types/dates.ts";
 import type { TimeZone } from "../types/time-zone.ts";
 import { asIfCast, asTextIn, isDay, UndeclaredTime } from "../types/timestamp-zone.ts";
 import type { TypeMap } from "../types/type-map.ts";
+import { TIMESTAMPTZ } from "../types/type-oids.ts";
 import { factsOf } from "./text-facts.ts";
 
 /** What to send in place of the statement, in the codecs' `sessionZone`. `undefined`: it is right as it is. */
 export function withDates(
   text: string,
   params: readonly unknown[],
-  { option, sessionZone, serializesDates }: TypeMap,
+  codecs: TypeMap,
 ): BoundText | undefined {
+  const { option, sessionZone } = codecs;
   if (option !== undefined) return { text, params: params.map((one) => asTextIn(option, one)) };
   if (sessionZone.isUtc) {
     // A text saves the Describe that the type of an undeclared time would need.
     if (!params.some(suitsEveryType)) return undefined;
     return { text, params: params.map((one) => suitsEveryType(one) ? one.toString() : one) };
   }
-  const hasDay = params.some(isDay) && !serializesDates;
-  return hasDay ? withUndeclaredDays(text, params, sessionZone) : undefined;
+  const day = params.find(isDay);
+  // A user's serializer may give a `Date` another meaning.
+  const meansDay = day && quietly(() => codecs.encode(day, TIMESTAMPTZ)) === writeInstant(day);
+  return meansDay ? withUndeclaredDays(text, params, sessionZone) : undefined;
 }
 
 function suitsEveryType(value: unknown): value is UndeclaredTime {
@@ -37,12 +43,13 @@ function suitsEveryType(value: unknown): value is UndeclaredTime {
  */
 function withUndeclaredDays(text: string, given: readonly unknown[], zone: TimeZone): BoundText {
   const places = factsOf(text).places.filter(({ index }) => isDay(given[index]));
-  const changed = new Set(places.filter(({ hasType }) => hasType).map(({ index }) => index));
+  const changed = new Set(places.filter(({ type }) => type !== "none").map(({ index }) => index));
   const params = [...given], seen = new Set<number>();
   let written = "", from = 0;
-  for (const { index, start, end, hasType } of places) {
+  for (const { index, start, end, type } of places) {
     if (!changed.has(index)) continue;
-    const date = given[index] as Date, value = hasType ? asIfCast(date, zone) : date;
+    const date = given[index] as Date;
+    const value = type === "none" ? date : type === "date" ? dayText(date) : asIfCast(date, zone);
     if (seen.has(index)) {
       written += `${text.slice(from, start)}$${params.push(value)}`;
       from = end;
@@ -50,4 +57,8 @@ function withUndeclaredDays(text: string, given: readonly unknown[], zone: TimeZ
     seen.add(index);
   }
   return { text: written + text.slice(from), params };
+}
+
+function dayText(date: Date): string {
+  return writeInstant(date).replace("T00:00:00.000Z", "");
 }

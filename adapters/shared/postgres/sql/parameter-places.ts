@@ -7,7 +7,7 @@
  */
 
 import { tokenize } from "../../../../src/statement/lexer.ts";
-import { wordsOf } from "../../../../src/statement/span.ts";
+import { type Token, wordsOf } from "../../../../src/statement/span.ts";
 import { assignedWords } from "./column-values.ts";
 import { usedOnce } from "./untyped-statement.ts";
 
@@ -17,14 +17,16 @@ export interface ParameterPlace {
   readonly index: number;
   readonly start: number;
   readonly end: number;
-  readonly hasType: boolean;
+  /** `date`: the statement casts it to that type. `inferred`: the server gives it a type. */
+  readonly type: "date" | "inferred" | "none";
 }
 
 const COMPARISON = /^(?:[<>=]|[<>!]=|<>|between|symmetric)$/;
 /** Binds more tightly than a comparison, so that the parameter is only a part of the operand. */
 const OPERATOR = /^(?:[-+]|\|\||at|::)$/;
 /** Their arguments get one common type. */
-const COMMON_TYPE = /^(?:coalesce|nullif|greatest|least)$/;
+const COMMON_TYPE =
+  /^(?:coalesce|nullif|greatest|least|array_(?:append|prepend|remove|replace|positions?))$/;
 /** Before a parenthesis that groups, or that makes a row. */
 const BEFORE_GROUP = /^(?:\W+|and|or|not|where|on|when|having|between|row)$/;
 const WITHOUT_TYPE = /^(?:\$\d+|'|null)$/;
@@ -33,16 +35,16 @@ const ENDS_SELECT_LIST = /^(?:from|where|on|returning|;)$/;
 /** The places of a text's parameters, in their order. */
 export function parameterPlaces(text: string): ParameterPlace[] {
   const { tokens } = tokenize(text, "postgres");
-  const statement = new Expressions(wordsOf(tokens));
+  const statement = new Expressions(tokens);
   const places = tokens.flatMap(({ kind, text: name, start, end }, at) =>
     kind === "param"
-      ? { index: Number(name.slice(1)) - 1, start, end, hasType: statement.hasType(at) }
+      ? { index: Number(name.slice(1)) - 1, start, end, type: statement.typeOf(at) }
       : []
   );
   if (!statement.matchesExpressions) return places;
   // The occurrences of one parameter have to stay one parameter.
   const isOnce = usedOnce(text);
-  return places.map((one) => isOnce(one.index) ? one : { ...one, hasType: false });
+  return places.map((one) => isOnce(one.index) ? one : { ...one, type: "none" });
 }
 
 /** The words of a text, with the nesting of its parentheses, brackets and CASE expressions. */
@@ -60,9 +62,11 @@ class Expressions {
   readonly #hasTypedItem = new Map<number, boolean>();
   /** The positions of the words in the select list of an INSERT. */
   readonly #inserted = new Set<number>();
+  /** The positions of the items of `(values …) as c (id, day)` whose column is cast by `c.day::date`. */
+  readonly #castValues = new Set<number>();
 
-  constructor(words: readonly string[]) {
-    this.#words = words;
+  constructor(tokens: readonly Token[]) {
+    const words = this.#words = wordsOf(tokens);
     this.#assigned = assignedWords(words);
     this.matchesExpressions = words.some((word, at) =>
       word === "group" || word === "distinct" && words[at + 1] !== "from"
@@ -80,10 +84,19 @@ class Expressions {
     // These give a parameter in the select list the type `text`.
     const isCombined = words.some((word) => /^(?:union|intersect|except)$/.test(word));
     if (!this.matchesExpressions && !isCombined) this.#findInserted();
+    if (words.includes("values")) this.#findCastValues(tokens);
   }
 
-  /** Whether the parameter at this position gets a type. */
-  hasType(at: number): boolean {
+  typeOf(at: number): ParameterPlace["type"] {
+    const isDate = this.#castsToDate(at) || this.#castValues.has(at);
+    return isDate ? "date" : this.#hasType(at) ? "inferred" : "none";
+  }
+
+  #castsToDate(at: number): boolean {
+    return this.#word(at + 1) === "::" && this.#word(at + 2) === "date";
+  }
+
+  #hasType(at: number): boolean {
     const before = this.#word(at - 1), after = this.#word(at + 1);
     if (after === "::") return this.#word(at + 2) !== "timestamptz";
     if (after === "as" && this.#word(at - 2) === "cast") return true;
@@ -152,6 +165,39 @@ class Expressions {
       else if (word === "values" || ENDS_SELECT_LIST.test(word)) clauses.delete(level);
       else if (clause === "select") this.#inserted.add(at);
     }
+  }
+
+  #findCastValues(tokens: readonly Token[]): void {
+    const names = new Set(
+      tokens.filter((_, at) => this.#castsToDate(this.#word(at + 1) === ")" ? at + 1 : at)).map((
+        { text },
+      ) => text),
+    );
+    for (const [opening, closing] of this.#closing) {
+      if (this.#word(opening + 1) !== "values") continue;
+      const list = closing + (this.#word(closing + 1) === "as" ? 3 : 2);
+      const columns = this.#word(list) === "("
+        ? this.#itemsIn(list).map((at) => tokens[at]?.text ?? "")
+        : [];
+      for (const row of [opening + 2, ...this.#itemsIn(opening).slice(1)]) {
+        for (const [column, at] of this.#itemsIn(row).entries()) {
+          if (names.has(columns[column] ?? "") && this.#isItem(at, at)) this.#castValues.add(at);
+        }
+      }
+    }
+  }
+
+  /** The position of the first word of each item in the parentheses. */
+  #itemsIn(opening: number): number[] {
+    const items = [opening + 1];
+    for (
+      let at = opening + 1;
+      at < (this.#closing.get(opening) ?? 0);
+      at = (this.#closing.get(at) ?? at) + 1
+    ) {
+      if (this.#word(at) === ",") items.push(at + 1);
+    }
+    return items;
   }
 
   #word(at: number): string {

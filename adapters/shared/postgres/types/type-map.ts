@@ -87,8 +87,6 @@ export class TypeMap {
   readonly wallClock: WallClock;
   /** The zone in which the statement that is being encoded will run. Its sender sets it. */
   sessionZone: TimeZone = UTC;
-  /** Whether a user's serializer decides what a `Date` means. */
-  readonly serializesDates: boolean;
   #optionZone: TimeZone | undefined;
   readonly #types: Readonly<Record<string, CustomType>>;
   readonly #codecs: Map<number, Codec>;
@@ -124,8 +122,6 @@ export class TypeMap {
       for (const type of [Number(to), ...read]) this.#override(type, { encode });
     }
     this.isCustom = this.#custom.size > 0;
-    this.serializesDates =
-      this.codecOf(TIMESTAMPTZ)?.encode !== this.#codecs.get(TIMESTAMPTZ)?.encode;
     // The readers in `rows/` read a `date` in UTC, and leave an overridden type to its codec.
     if (option === "local") this.#override(DATE, {});
   }
@@ -255,7 +251,9 @@ export class TypeMap {
         );
       }
       if (!isAssignable(hint, type)) {
-        throw new TypeError("A boolean, a bigint or a Date does not fit the type of its column");
+        throw new TypeError(
+          "A boolean, a bigint or a Date does not fit the type of its column. For JSON, pass sql.json(value)",
+        );
       }
       if (typeof value === "boolean") return String(value);
       // For an array of a domain, postgres.js 4 shows only the type of the elements.

@@ -70,6 +70,16 @@ describe.skipIf(whyNoCluster())("holdfast/neon", () => {
     expect(await stored("at")).toEqual(Array(3).fill({ text: "2026-03-01 21:00:00" }));
   });
 
+  test("takes no error of the statement for that of its check", async () => {
+    await using db = connect(double.options());
+    const text = "holdfast: the time zone is Asia/Tokyo";
+    await expect(db.sql`select ${AT}::timestamp, ${text}::text::int`).rejects.toMatchObject({
+      sqlState: "22P02",
+    });
+    await writeDate(db);
+    expect(await stored("at")).toEqual([{ text: "2026-03-01 12:00:00" }]);
+  });
+
   test("does not repeat a write whose zone cannot be read afterwards", async () => {
     const failing: typeof fetch = (url, init) =>
       JSON.stringify(init?.body).includes("current_setting('TimeZone')")

@@ -94,8 +94,10 @@ function prepareDates(step: Step, context: PlanningContext): void {
   step.ownZone = step.options.settings && context.unreportedZone(step);
   types.sessionZone = step.ownZone ?? status.reportedZone;
   step.assumedZone = status.isUnreported && !step.ownZone ? status.reportedZone : undefined;
-  const changed = withDates(step.text, step.params, types);
+  const { text, params } = step.given ?? step;
+  const changed = withDates(text, params, types) ?? step.given;
   if (changed === undefined) return;
+  step.given ??= { text, params };
   step.text = changed.text;
   step.params = changed.params;
 }

@@ -1,9 +1,12 @@
 /** What a string, a list and `sql.json()` store in a JSON column, and a hex text in `bytea`, with every connector. */
 
+import { readFileSync } from "node:fs";
+import { Kysely } from "kysely";
 import postgresJs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connect } from "../../../../../adapters/connectors/postgres/mod.ts";
 import { copyFrom } from "../../../../../adapters/integrations/copy/mod.ts";
+import { HoldfastDialect } from "../../../../../adapters/integrations/kysely/mod.ts";
 import { type Holdfast, sql } from "../../../../../mod.ts";
 import { render } from "../../../../../src/statement/tag/fragment.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
@@ -139,6 +142,42 @@ describe.skipIf(whyNoCluster())("a parameter", () => {
       expect(await store("bytea", "00")).toBe("\\x3030");
       expect(await store("text", "\\x00ff")).toBe("\\x00ff");
     });
+  });
+
+  test.each(CONNECTORS)("over %s, Kysely saves an empty list as a list", async (name) => {
+    await using db = connect(every.connector(name));
+    const row = { jsonb: [], "text[]": [] };
+    const kysely = new Kysely<{ t: typeof row }>({ dialect: new HoldfastDialect(db) });
+    expect(await kysely.insertInto("t").values(row).returning(["jsonb", "text[]"]).execute())
+      .toEqual([row]);
+  });
+
+  test("the changelog's statements mend stored rows, and leave the others", async () => {
+    await using db = connect(every.connector("postgres"));
+    const changelog = readFileSync(new URL("../../../../../CHANGELOG.md", import.meta.url), "utf8");
+    const [documents, bytes, lists] = changelog.match(/(?<=`)update t set c = [^`]+/g) ?? [];
+    const mended = (update: string | undefined, type: string, values: string[]) =>
+      db.transaction(async (tx) => {
+        await tx.query(`create temp table t (n int, c ${type}) on commit drop`);
+        await tx.query(
+          `insert into t select n, c::${type} from unnest($1::text[]) with ordinality as v (c, n)`,
+          [values],
+        );
+        await tx.query(update ?? "");
+        return (await tx.sql`select c::text from t order by n`).rows.map(({ c }) => c);
+      });
+    for (const type of ["json", "jsonb"]) {
+      expect(await mended(documents, type, ['"[1]"', '"[draft] a"', '"1"'])).toEqual([
+        "[1]",
+        '"[draft] a"',
+        '"1"',
+      ]);
+      expect(await mended(lists, type, ["{}", "[1]"])).toEqual(["[]", "[1]"]);
+    }
+    expect(await mended(bytes, "bytea", ["\\x5c7830306666", "\\x5c78ff"])).toEqual([
+      "\\x00ff",
+      "\\x5c78ff",
+    ]);
   });
 
   test.each(CONNECTORS.slice(0, 3))(

@@ -78,6 +78,8 @@ describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin"
       "born = coalesce($1, born + 1)",
       "born = case when id = 1 then $1 else born + 1 end",
       "born = any(array[$1]::date[])",
+      "born = any(array_append('{}'::date[], $1))",
+      "born in (select (day)::date from (values (0, $1), (coalesce(1, 2), $1)) as c (id, day))",
       "daterange($1, null) @> born and not daterange($1, null) @> born - 1",
     ])("midnight in UTC is that day in %s", async (condition) => {
       expect(await first(db.query(`select count(*)::int from t where ${condition}`, [DAY]))).toBe(
@@ -209,6 +211,26 @@ describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin"
         { born: "1990-05-20", at: "1990-05-19 20:00:00", note: "1990-05-19 20:00:00-04" },
         { born: "1990-05-20", at: "2026-03-01 07:00:00", note: "2026-03-01 07:00:00-05" },
       ]);
+  });
+
+  test("a bulk update from a list of values keeps each day, also with the manual's dates as strings", async () => {
+    const serialize = (value: unknown) =>
+      value instanceof Date ? value.toISOString() : String(value);
+    for (
+      const types of [{}, { day: { to: 1082, from: [1082, 1114, 1184], parse: String, serialize } }]
+    ) {
+      await using db = connect(cluster.primary.url(), { types });
+      const update = db.sql`update t set born = c.born::date, instant = c.instant
+        from (values (2, ${AT}, ${AT}), (1, ${DAY}, ${DAY})) c (id, born, instant)
+        where t.id = c.id returning t.born::text, t.instant::text`;
+      expect((await update).rows).toEqual([{
+        born: "1990-05-20",
+        instant: "1990-05-19 20:00:00-04",
+      }]);
+      expect(await first(db.sql`update t set born = ${DAY} returning born::text`)).toBe(
+        "1990-05-20",
+      );
+    }
   });
 
   test("prepared statements read the same in the binary format", async () => {
