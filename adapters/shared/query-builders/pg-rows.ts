@@ -104,7 +104,7 @@ export function parametersOf(
   return params.map((value) => {
     if (value === undefined) return null;
     if (typeof value !== "object" || ArrayBuffer.isView(value)) return value;
-    if (Array.isArray(value) && value.length === 0) return value;
+    if (Array.isArray(value) && value.length === 0) return [];
     try {
       return encodeObject(value);
     } catch (error) {

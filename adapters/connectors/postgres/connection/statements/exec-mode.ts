@@ -93,8 +93,12 @@ function prepareDates(step: Step, context: PlanningContext): void {
   const { types, status } = context;
   step.ownZone = step.options.settings && context.unreportedZone(step);
   types.sessionZone = step.ownZone ?? status.reportedZone;
-  step.assumedZone = status.isUnreported && !step.ownZone ? status.reportedZone : undefined;
+  const isAssumed = !status.key && !step.ownZone && status.isUnreported;
+  step.assumedZone = isAssumed ? status.reportedZone : undefined;
   const { text, params } = step.given ?? step;
+  let hasObject = false;
+  for (const value of params) hasObject ||= typeof value === "object";
+  if (!hasObject) return;
   const changed = withDates(text, params, types) ?? step.given;
   if (changed === undefined) return;
   step.given ??= { text, params };

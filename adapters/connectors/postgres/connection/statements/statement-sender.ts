@@ -310,14 +310,16 @@ export class StatementSender implements PlanningContext {
 
   /** Judges from a step's outcome whether its assumed types were wrong, and evicts suspect cache entries. */
   doubt(step: Step, plan: Plan, error: ServerFields | undefined): TypeStaleness {
-    const { params, types, isBound, hasRawStrings: raw } = step;
+    const { params, types, isBound, assumedZone, hasRawStrings: raw } = step;
     const { mode, basis, statement } = plan;
     // 22P02: "invalid input syntax".
     if (error?.code === "22P02" && !isBound && this.#mayHaveMissedJsonDomain(step, plan)) {
       this.types.ownTypes.hasFailedGuess = true;
       return "perhaps";
     }
-    if (this.#hasAssumedOtherZone(step)) return "perhaps";
+    // A read that was sent with the login has values for the zone of the login before.
+    const isOfOtherZone = assumedZone && assumedZone.name !== this.status.reportedZone.name;
+    if (isOfOtherZone && params.length > 0) return "perhaps";
     if (basis === "certain" || !statement) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
@@ -325,12 +327,6 @@ export class StatementSender implements PlanningContext {
     }
     if (error?.code === undefined || isBound) return "none";
     return this.#doubtCachedTypes(step, mode, statement, error.code);
-  }
-
-  /** Whether a read that was sent with the login has values for another zone than the login has reported. */
-  #hasAssumedOtherZone({ assumedZone, params }: Step): boolean {
-    return assumedZone !== undefined && assumedZone.name !== this.status.reportedZone.name &&
-      params.length > 0;
   }
 
   /** Whether a string may have been sent unquoted for a domain over JSON. */
