@@ -22,13 +22,11 @@ export type Ask = (statements: readonly EncodedStatement[]) => Promise<readonly 
 const MAX_AGE_MS = 60_000;
 
 const ZONE = "select pg_catalog.current_setting('TimeZone')";
-/**
- * Fails unless the zone has one of the names in `$1`. Plain SQL has no RAISE, but the error for a text that is no number
- * quotes it. `$2` is random, so that no value of the statement can cause the same error.
- */
-const ZONE_CHECK = "select ('holdfast: the time zone is ' || $2 || zone || $2)::int " +
-  "from pg_catalog.current_setting('TimeZone') as zone where zone <> all($1::text[])";
-const UTC_NAMES = "{GMT,UTC,Etc/UTC,Etc/GMT}";
+/** Fails unless the zone has one of the names in `$1`. Plain SQL has no RAISE. The comment is for the server's log. */
+const ZONE_CHECK = "/* holdfast checks the time zone that it has assumed */ " +
+  "select 1 / (pg_catalog.current_setting('TimeZone') = any($1::text[]))::int";
+const DIVISION_BY_ZERO = "22012";
+const UTC_NAMES: readonly string[] = ["GMT", "UTC", "Etc/UTC", "Etc/GMT"];
 
 /** A domain has the output function of its base type. */
 const TYPES =
@@ -69,22 +67,24 @@ export class Lookups {
 
   /**
    * Saves the request of `askZone`: `send` puts `check` before a statement that assumes `zone`, in one transaction. Resolves
-   * to `undefined` if the check has failed, so that nothing has run. Either way the zone is known afterwards.
+   * to `undefined` if the check has failed, so that nothing has run. Then it calls `askZone`, so that either way the zone is
+   * known afterwards.
    */
   async assumingZone<T>(
     send: (zone: TimeZone, check: EncodedStatement) => Promise<T>,
+    askZone: () => Promise<TimeZone>,
   ): Promise<T | undefined> {
     const zone = this.#zone?.value ?? earlier.zone;
-    const names = zone.isUtc ? UTC_NAMES : `{${JSON.stringify(zone.name)}}`;
-    const mark = ` ${randomUuid()} `;
+    const names = zone.isUtc ? [...UTC_NAMES, zone.name] : [zone.name];
     try {
-      const sent = await send(zone, internal({ text: ZONE_CHECK, params: [names, mark] }));
+      const sent = await send(zone, internal({ text: ZONE_CHECK, params: [names] }));
       this.#learn(zone);
       return sent;
     } catch (error) {
-      const name = error instanceof Failure ? error.message.split(mark)[1] : undefined;
-      if (name === undefined) throw error;
-      return void this.#learn(timeZoneOf(name));
+      if (!(error instanceof Failure) || error.code !== DIVISION_BY_ZERO) throw error;
+      // In the assumed zone the check has passed, so the error is the statement's own.
+      if (names.includes((await askZone()).name)) throw error;
+      return undefined;
     }
   }
 

@@ -96,14 +96,16 @@ async function sendWithLookups(
   const writesDates = !option &&
     encoding(() => statements.some(({ params }) => params.some(mayHoldDate)));
   let zone = exchange.zone() ?? lookups.zone;
+  const askZone = (): Promise<TimeZone> => before(exchange, () => lookups.askZone(exchange.ask));
   if (!zone && (writesDates || expectsZone) && mayCheck(exchange)) {
-    const answers = await lookups.assumingZone((assumed, check) =>
-      sendIn(exchange, assumed, check)
+    const answers = await lookups.assumingZone(
+      (assumed, check) => sendIn(exchange, assumed, check),
+      askZone,
     );
     if (answers !== undefined) return answers;
     zone = lookups.zone;
   }
-  if (!zone && writesDates) zone = await before(exchange, () => lookups.askZone(exchange.ask));
+  if (!zone && writesDates) zone = await askZone();
   return await sendIn(exchange, zone ?? UTC);
 }
 

@@ -65,17 +65,17 @@ describe.skipIf(whyNoCluster())("holdfast/neon", () => {
 
   test("sends a write again if it has assumed another zone, and stores it once", async () => {
     await cluster.primary.query("alter role all set timezone = 'Asia/Tokyo'");
-    expect(await requests([writeDate, writeDate])).toEqual([2, 1]);
+    expect(await requests([writeDate, writeDate])).toEqual([3, 1]);
     expect(await requests([writeDate]), "a second client").toEqual([1]);
     expect(await stored("at")).toEqual(Array(3).fill({ text: "2026-03-01 21:00:00" }));
   });
 
   test("takes no error of the statement for that of its check", async () => {
     await using db = connect(double.options());
-    const text = "holdfast: the time zone is Asia/Tokyo";
-    await expect(db.sql`select ${AT}::timestamp, ${text}::text::int`).rejects.toMatchObject({
-      sqlState: "22P02",
+    await expect(db.sql`select ${AT}::timestamp, 1 / ${0}::int`).rejects.toMatchObject({
+      sqlState: "22012",
     });
+    expect(double.bodies.filter((body) => body.includes("::timestamp"))).toHaveLength(1);
     await writeDate(db);
     expect(await stored("at")).toEqual([{ text: "2026-03-01 12:00:00" }]);
   });

@@ -288,6 +288,20 @@ describe.skipIf(whyNoCluster())("a session in New York, and a process in Berlin"
     vi.stubEnv("TZ", "Europe/Berlin");
   });
 
+  test("holdfast/neon learns the zone from the HTTP API's /sql, whose errors hold no values", async () => {
+    // A process that has met this zone would assume it.
+    vi.resetModules();
+    const fresh = await import("../../../../../adapters/connectors/neon/mod.ts");
+    await using far = await startFar(cluster);
+    await using db = fresh.connect({
+      url: "postgres://a:hf_writer@localhost/a",
+      sqlUrl: `${far.options().url}/sql`,
+    });
+    const { rows } = await db.sql`update t set at = ${AT} returning at, at::text as text`;
+    expect(rows).toEqual([{ at: AT, text: "2026-03-01 07:00:00" }]);
+    expect(await first(db.sql`select id from t where born = ${DAY}`)).toBe(1);
+  });
+
   test("holdfast/neon refuses midnight in UTC where it cannot learn the type", async () => {
     await using db = connect(every.connector("neon"));
     await expect(db.sql`call add_day(${DAY})`).rejects.toMatchObject({
