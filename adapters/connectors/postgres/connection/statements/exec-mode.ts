@@ -96,6 +96,7 @@ function prepareDates(step: Step, context: PlanningContext): void {
   const isAssumed = !status.key && !step.ownZone && status.isUnreported;
   step.assumedZone = isAssumed ? status.reportedZone : undefined;
   const { text, params } = step.given ?? step;
+  // Most statements have no object among their values, and so no date.
   let hasObject = false;
   for (const value of params) hasObject ||= typeof value === "object";
   if (!hasObject) return;

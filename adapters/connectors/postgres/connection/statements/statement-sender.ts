@@ -317,9 +317,7 @@ export class StatementSender implements PlanningContext {
       this.types.ownTypes.hasFailedGuess = true;
       return "perhaps";
     }
-    // A read that was sent with the login has values for the zone of the login before.
-    const isOfOtherZone = assumedZone && assumedZone.name !== this.status.reportedZone.name;
-    if (isOfOtherZone && params.length > 0) return "perhaps";
+    if (assumedZone && this.#hasOtherZone(step)) return "perhaps";
     if (basis === "certain" || !statement) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
@@ -327,6 +325,11 @@ export class StatementSender implements PlanningContext {
     }
     if (error?.code === undefined || isBound) return "none";
     return this.#doubtCachedTypes(step, mode, statement, error.code);
+  }
+
+  /** Whether a read that was sent with the login has values for another zone than the login has reported. */
+  #hasOtherZone({ assumedZone, params }: Step): boolean {
+    return params.length > 0 && assumedZone?.name !== this.status.reportedZone.name;
   }
 
   /** Whether a string may have been sent unquoted for a domain over JSON. */
