@@ -46,12 +46,12 @@ export function acquireTimeout(
     atAddress(endpoint)
   } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
   const failure = unsent("unavailable", message);
-  return isAcquireTimeoutGiven ? failure : asMove(failure, scope.client);
+  return isAcquireTimeoutGiven ? failure : asMove(failure);
 }
 
-/** Exempts an unsent call from the default retry budget, which a burst at a failing server empties. */
-function asMove(failure: LocalFailure, { settings }: CallClient): LocalFailure {
-  return Object.assign(failure, { isMove: !settings.isRetryBudgetGiven });
+/** Exempts an unsent call from the retry budget, which a burst at a failing server empties. */
+function asMove(failure: LocalFailure): LocalFailure {
+  return Object.assign(failure, { isMove: true });
 }
 
 /**
@@ -126,7 +126,7 @@ export function endpointSilent(attempt: RunningAttempt): LocalFailure {
   const message = "The server fell silent";
   const failure = new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
   const isMove = executed === "no" && attempt.endpoint.answered === 0;
-  return isMove ? asMove(failure, attempt.operation.scope.client) : failure;
+  return isMove ? asMove(failure) : failure;
 }
 
 /**
@@ -156,7 +156,7 @@ export function noLongerServes(
 ): LocalFailure {
   const { reasons, role } = describeNow(operation.scope.client, endpoint);
   const message = `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`;
-  return asMove(unsent(kind, message), operation.scope.client);
+  return asMove(unsent(kind, message));
 }
 
 /**

@@ -46,7 +46,7 @@ export function attributeFailure(
       kind: outcome.kind,
       message: failure ? redact(failure, secrets) : message,
       fields,
-    });
+    }, client.runtime.clock.now());
   }
   countFailure(endpoint, operation, outcome);
   const isLine = outcome.kind === "disconnected" && outcome.scope === "endpoint" &&

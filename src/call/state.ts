@@ -43,8 +43,6 @@ import type { Connector } from "../ports/connector.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings, ColumnSettings {
-  /** A retry budget that the user has set also limits the unsent calls that leave a failing server. */
-  readonly isRetryBudgetGiven: boolean;
   readonly execution: ExecutionStrategy;
   /** That of the first endpoint's connector, or `Infinity`. */
   readonly maxConnectWaitMs: number;

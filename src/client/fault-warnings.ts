@@ -21,6 +21,7 @@ import { explainDispute } from "../topology/rules/rejoin-status.ts";
 import { answeredAt } from "../topology/last-answer.ts";
 import type { ClientState, EndpointState, Hooks } from "./client-state.ts";
 import { hasOnlyFailed } from "../health/server-status.ts";
+import { CHECK_ADDRESS, isUnheardOf, mayWaitAfterFailure } from "../failover/waiting/reached.ts";
 
 const DOWN = "is down";
 const STOPPED = "has stopped replicating";
@@ -81,9 +82,10 @@ function warnIfChanged(
 }
 
 function faultOf(
-  { endpoints, topology }: ClientState,
+  client: ClientState,
   endpoint: EndpointState,
 ): readonly [fault: Fault, because?: string | undefined] | undefined {
+  const { endpoints, topology } = client;
   const { health, circuit, member, lastError } = endpoint;
   if (isLoginError(lastError)) return ["refuses logins", refusalOf(lastError)];
   const isOpen = circuit.phase === "open" && !circuit.wasOpenedElsewhere;
@@ -94,7 +96,7 @@ function faultOf(
   if (isFull && isOut) {
     return ["is overloaded", `it refuses calls (${codeOf(error) ?? error.kind})`];
   }
-  if (!isFull && (isOut || hasOnlyFailed(endpoint))) return [DOWN, failureOf(endpoint)];
+  if (!isFull && (isOut || hasOnlyFailed(endpoint))) return [DOWN, whyDown(client, endpoint)];
   if (isBarred(member.role) && topology.disputed?.includes(endpoint.id) === true) {
     return [DISPUTED];
   }
@@ -105,6 +107,13 @@ function faultOf(
   const hasSource = (): boolean =>
     [...endpoints.values()].some((one) => one.member.role === "primary" && isWell(one));
   return hasStopped(member.load) && hasSource() ? [STOPPED] : undefined;
+}
+
+/** A wrong port shows in an error only after the wait, so the warning names that possibility. */
+function whyDown(client: ClientState, endpoint: EndpointState): string | undefined {
+  const failure = failureOf(endpoint);
+  const mayBeMistake = isUnheardOf(client, endpoint) && mayWaitAfterFailure(client, endpoint);
+  return failure !== undefined && mayBeMistake ? `${failure}. ${CHECK_ADDRESS}` : failure;
 }
 
 function isKnownToStore(

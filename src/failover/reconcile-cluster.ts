@@ -15,7 +15,6 @@ import { describeStep } from "./describe-step.ts";
 import { actsForAll, whyNeverPromoted } from "./failover-preconditions.ts";
 import { requestProbeBy } from "../health/probes/monitor.ts";
 import { backoffMs } from "../time/backoff.ts";
-import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
 import { generationOf } from "../model/topology.ts";
 import { isReplicated, ServerSessions } from "./server-sessions.ts";
 import { searchPrimary } from "./waiting/find-primary.ts";
@@ -23,6 +22,7 @@ import { wait } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { AUTOMATIC_TIMEOUT_MS, reportOnce } from "./run-failover.ts";
+import { USUAL_INTERVAL_MS } from "../health/rules/probe-schedule.ts";
 
 /** Between two rounds of queries. */
 const POLL_MS = 20;
@@ -66,7 +66,7 @@ function retrySoon(client: FailoverClient, endpoint: HealthEndpoint): void {
   const { failoverMemory, runtime: { clock, random } } = client;
   failoverMemory.failedAttempts++;
   const failures = failoverMemory.failedAttempts;
-  const pauses = { firstMs: SETTLED_MS, maxMs: PROBE_NUMBERS.intervalMs };
+  const pauses = { firstMs: SETTLED_MS, maxMs: USUAL_INTERVAL_MS };
   const dueAt = clock.now() + backoffMs(failures, random(), pauses);
   requestProbeBy(client, endpoint, dueAt);
   // The first attempt may only have met the lock of another process.

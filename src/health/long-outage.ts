@@ -1,15 +1,25 @@
 /**
- * A long outage: the endpoint has been down for longer than calls wait for it. Health checks or the store have that time,
- * so a new client need not wait to find out what others know.
+ * A long outage: the endpoint has kept failing for longer than calls wait for it. The store has the failures that other
+ * processes have seen, so a new client need not wait to find out what they know.
  *
  * @module
  */
 
 import { isWaking } from "../pool/reached.ts";
 import { answeredAt } from "../topology/last-answer.ts";
+import { afterAnswer, isRecent, joinRuns } from "./rules/failure-run.ts";
 import { MOST_WINDOWS } from "./rules/probe-schedule.ts";
-import { isMonitored } from "./probes/is-monitored.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+
+/** When the failures began that go on until now, here or in other processes. `Infinity`: none is recent. */
+export function failingSince(endpoint: HealthEndpoint, now: number): number {
+  const lastAnswerAt = answeredAt(endpoint);
+  const run = joinRuns(
+    afterAnswer(endpoint.failures, lastAnswerAt),
+    afterAnswer(endpoint.shared.failures, lastAnswerAt),
+  );
+  return run && isRecent(run, now) ? run.since : Infinity;
+}
 
 /** How long the outage has lasted. `undefined`: it is no long one, or the options say themselves whether calls wait. */
 export function longOutageMs(client: HealthClient, endpoint: HealthEndpoint): number | undefined {
@@ -18,13 +28,8 @@ export function longOutageMs(client: HealthClient, endpoint: HealthEndpoint): nu
   // A full server runs again. One that may have been asleep all the time wakes only for a call that waits.
   if (endpoint.lastError?.kind === "overloaded" || isWaking(endpoint)) return undefined;
   const now = client.runtime.clock.now();
-  const { health, healthSince, shared: { downSince = Infinity } } = endpoint;
-  // Without health checks, the endpoint may have been up since the last call.
-  const isFoundDown = health.state === "down" && isMonitored(client, endpoint, now);
-  const since = Math.min(
-    ...[downSince, isFoundDown ? healthSince : Infinity].filter((at) => at >= answeredAt(endpoint)),
-  );
-  return now - since >= MOST_WINDOWS * windowMs ? now - since : undefined;
+  const outageMs = now - failingSince(endpoint, now);
+  return outageMs >= MOST_WINDOWS * windowMs ? outageMs : undefined;
 }
 
 export function isInLongOutage(client: HealthClient, endpoint: HealthEndpoint): boolean {

@@ -35,6 +35,7 @@ import type { Ladder, LadderOptions } from "./rules/recovery-ladder.ts";
 import type { Ramp } from "./rules/slow-start.ts";
 import type { ProbeHistory } from "./rules/probe-schedule.ts";
 import type { RejoinStatus } from "../topology/rules/rejoin-status.ts";
+import type { FailureRun } from "./rules/failure-run.ts";
 
 /** How and when endpoints are probed. */
 export interface ProbeSettings extends HealthOptions {
@@ -232,8 +233,10 @@ export interface HealthEndpoint extends TopologyEndpoint {
   lastError: LastError | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
   unavailableReason: LastError | undefined;
-  /** Whether it has ever said that it is starting or shutting down. In between it refuses connections. */
-  hasReportedRestart: boolean;
+  /** Whether one of its errors has looked like a restart (`outcomes/restart.ts`). The next one may not. */
+  hasSeemedToRestart: boolean;
+  /** The last run of attempts that found it out. An answer may have come since. */
+  failures: FailureRun | undefined;
   /** The probes of all requests. */
   readonly sharedProbe: SharedProbe;
   /** Whether it is believed to be alive, and since when. */
@@ -302,6 +305,7 @@ export interface StoredFindings {
   readonly calledAt: number;
   /** When its outage began. It decides no call. */
   readonly downSince: number | undefined;
+  readonly failures: FailureRun | undefined;
   /** Since when other processes suspect it, and until when that holds without news from the store. */
   readonly suspicion: { readonly since: number; readonly until: number } | undefined;
 }

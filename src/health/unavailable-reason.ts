@@ -7,11 +7,13 @@
  */
 
 import { CREDENTIALS_FAILED } from "../model/failure.ts";
-import { showsRestart } from "../outcomes/restart.ts";
+import { looksLikeRestart } from "../outcomes/restart.ts";
 import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
 import type { HealthEndpoint, LastError } from "./state.ts";
+import { afterAnswer, type FailureRun, joinRuns } from "./rules/failure-run.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 
 /** An error with what the database or the network reported. */
 export interface ReportedError extends LastError {
@@ -19,10 +21,19 @@ export interface ReportedError extends LastError {
 }
 
 /** Records an error that the endpoint has now. */
-export function recordError(endpoint: HealthEndpoint, error: ReportedError): void {
+export function recordError(endpoint: HealthEndpoint, error: ReportedError, now: number): void {
+  const isOut = error.kind === "unavailable" || error.kind === "disconnected";
+  endpoint.failures = isOut && !isLoginError(error)
+    ? joinRuns(ownFailures(endpoint), { since: now, lastAt: now })
+    : undefined;
   endpoint.lastError = error;
   endpoint.unavailableReason = error;
-  endpoint.hasReportedRestart ||= showsRestart(error.message, error.fields);
+  endpoint.hasSeemedToRestart ||= looksLikeRestart(error, endpoint.connector);
+}
+
+/** The failures that this process has seen since the endpoint last answered it. */
+export function ownFailures(endpoint: HealthEndpoint): FailureRun | undefined {
+  return afterAnswer(endpoint.failures, answeredAt(endpoint));
 }
 
 /**

@@ -90,6 +90,14 @@ export interface SentDecision extends Omit<Decision, "at" | "number"> {
   readonly agoMs: number;
 }
 
+/** @internal A run of failures without an answer between them. */
+export interface SentFailures {
+  /** The time from its first failure to its last. */
+  readonly lastedMs: number;
+  /** The time since its last failure. */
+  readonly agoMs: number;
+}
+
 /** One process's report about one endpoint. */
 export interface EndpointReport {
   readonly id: string;
@@ -109,6 +117,8 @@ export interface EndpointReport {
   readonly silentForMs?: number;
   /** How the last attempt has failed, in a few words and without an address. */
   readonly failure?: string;
+  /** @internal Those that this process has seen since its last answer. */
+  readonly failures?: SentFailures;
   /** The process is ready to check the endpoint for all: the store grants it a trial that is due. */
   readonly checks?: boolean;
   /** The time since the endpoint was found not to follow the primary. */
@@ -192,6 +202,8 @@ export interface EndpointSnapshot {
   readonly database?: string;
   /** @internal It is the primary, or is barred. `number` rises with each decision. */
   readonly decision?: SentDecision & { readonly number: number };
+  /** @internal Those of all processes since the last answer to any. */
+  readonly failures?: SentFailures;
   /** @internal The time since a process last had an answer. */
   readonly answeredAgoMs?: number;
   /** @internal As in a report, of any process. */
@@ -257,6 +269,8 @@ export interface Snapshot {
   readonly refusal?: string;
   /** @internal The write was refused because another process had just written, which is no fault. */
   readonly isContended?: boolean;
+  /** @internal The report ends a run of failures, and could not be written yet: the process repeats it after this time. */
+  readonly repeatInMs?: number;
 }
 
 /** An operator's command to all processes. */

@@ -12,7 +12,8 @@ import { RULES } from "./generated/rules.ts";
 // Vitess calls this request buffering.
 /**
  * The limits of the wait queue, in which calls wait during a restart or a failover. Calls wait by default. If you
- * set `buffer`, even to `{}`, calls also wait for an address that has never responded, as in a new instance.
+ * set `buffer`, even to `{}`, a new client also waits for a server on loopback and for a host name that does not resolve yet,
+ * as a sidecar or a container needs, and it waits in a long outage too.
  */
 export interface BufferOptions {
   // Vitess' 10 s are too short for Patroni and RDS. The default is a second less than a call's timeout, so that a

@@ -83,7 +83,7 @@ export interface CircuitSettings {
   readonly trialTimeoutMs?: number;
   /**
    * Most calls that wait for an endpoint, as `buffer.maxWrites`; 0: an open circuit refuses calls at once.
-   * @default {1_000_000}; `0` if any other option of `circuit` differs from its default
+   * @default {1_000_000}
    * @range {0 to 1_000_000} count
    */
   readonly maxWaiting?: number;
@@ -91,11 +91,9 @@ export interface CircuitSettings {
 
 /** Health checks: how endpoints are probed. */
 export interface ProbeOptions {
-  // As MongoDB's heartbeat.
   /**
-   * Time between two probes of an endpoint; 0: no periodic probes. If absent, it grows up to a minute while nothing
-   * changes.
-   * @default {10_000}
+   * Time between two probes of an endpoint; 0: no periodic probes.
+   * @default none: 10 s, and up to a minute while nothing changes
    * @range {0 to 2_147_483_647} ms
    */
   readonly intervalMs?: number;

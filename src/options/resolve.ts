@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { CircuitOptions } from "../health/rules/circuit-breaker.ts";
 import {
   byWeights,
   DEFAULT_BALANCING,
@@ -33,7 +32,7 @@ import { at, Inspector, objectWith } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 import type { OwnFunctions } from "../statement/statement-cache.ts";
 import { type ColumnOfKey, snakeCase } from "../statement/tag/column-case.ts";
-import type { HoldfastOptions } from "./types.ts";
+import { USUAL_INTERVAL_MS } from "../health/rules/probe-schedule.ts";
 
 /** The resolved options. */
 export interface Resolved {
@@ -70,12 +69,12 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     ),
     retry: read(retry, readRetry) ?? DEFAULT_RETRY,
   };
-  const circuit = read(given["circuit"], readCircuit) ?? group("circuit");
+  const circuit = group("circuit");
   const outlier = group("outlier");
   const recovery = group("recovery");
   const logQueries = read(given["logQueries"], readQueryLog);
   const tracer = read(given["tracer"], readTracer);
-  const { rampMs, closeTimeoutMs, observer, pool, probe } = given;
+  const { rampMs, closeTimeoutMs, observer } = given;
   const preference = read(given["readPreference"], readPreference) ??
     { ...group("readPreference"), mode: "primary", tags: [] };
   const first = endpoints[0]?.connector;
@@ -87,17 +86,13 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     knownAddress: first?.knownAddress,
     circuit,
     retryBudget: group("retryBudget"),
-    isRetryBudgetGiven: given["retryBudget"] !== undefined,
     hedge: read(given["hedge"], readHedge),
     pool: {
-      ...group("pool"),
-      isAcquireTimeoutGiven: pool?.acquireTimeoutMs !== undefined,
-      isMaxDefault: pool?.max === undefined,
-      isMaxConnectingDefault: pool?.maxConnecting === undefined,
+      ...readPool(inspector, given["pool"]),
       opensAtOnce: first?.opensAtOnce === true,
       connectTimeoutMs: execution.timeout.connectionMs,
     },
-    probe: { ...group("probe"), isIntervalGiven: probe?.intervalMs !== undefined },
+    probe: readProbe(inspector, given["probe"]),
     recovery,
     buffer: readBuffer(inspector, given["buffer"], { circuit, execution, recovery }),
     tokens: has.exactlyOnce
@@ -125,7 +120,6 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
 
 type Given =
   & Record<string, unknown>
-  & Pick<HoldfastOptions, "pool" | "probe">
   & Pick<Settings, "rampMs" | "closeTimeoutMs" | "observer" | "warnings">;
 
 /** Refuses what the rule of a single option cannot express. */
@@ -151,7 +145,6 @@ const NO_STORE: Settings["sharing"] = {
   store: undefined,
   timeoutMs: 0,
   coldWaitMs: 0,
-  isColdWaitGiven: false,
   rules: CLUSTER_DEFAULTS,
 };
 const NO_ALERTS: Settings["alerts"] = { rules: [], deliver: [], intervalMs: 0 };
@@ -177,6 +170,31 @@ function refuseWithoutCapability(
   needs("sessionSettings", "requireTenant");
   needs("failover", "recovery", [recovery.failover, recovery.failback].includes("automatic"));
   needs("hedgedReads", "hedge", hedge !== undefined);
+}
+
+/** Three limits have no default. The pool then begins with these values, and adapts them. */
+function readPool(inspector: Inspector, value: unknown): Settings["pool"] {
+  const pool = inspector.group<Settings["pool"]>("pool", value, RULES.pool);
+  const { max, maxConnecting, acquireTimeoutMs } = pool as Partial<Settings["pool"]>;
+  return {
+    ...pool,
+    max: max ?? 10,
+    isMaxDefault: max === undefined,
+    maxConnecting: maxConnecting ?? 2,
+    isMaxConnectingDefault: maxConnecting === undefined,
+    acquireTimeoutMs: acquireTimeoutMs ?? 5_000,
+    isAcquireTimeoutGiven: acquireTimeoutMs !== undefined,
+  };
+}
+
+function readProbe(inspector: Inspector, value: unknown): Settings["probe"] {
+  const probe = inspector.group<Settings["probe"]>("probe", value, RULES.probe);
+  const { intervalMs } = probe as Partial<Settings["probe"]>;
+  return {
+    ...probe,
+    intervalMs: intervalMs ?? USUAL_INTERVAL_MS,
+    isIntervalGiven: intervalMs !== undefined,
+  };
 }
 
 function readBalance(inspector: Inspector, value: unknown): Balancing {
@@ -211,16 +229,6 @@ function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | u
     return undefined;
   }
   return inspector.group<QueryLogOptions>("logQueries", given, RULES.logQueries);
-}
-
-function readCircuit(inspector: Inspector, value: unknown): CircuitOptions {
-  const circuit = inspector.group<CircuitOptions>("circuit", value, RULES.circuit);
-  // A caller who changes when the circuit opens, and for how long, expects that it refuses calls.
-  const isChanged = Object.entries(circuit).some(([key, one]) =>
-    one !== RULES.circuit[key]?.default
-  );
-  const refuses = isChanged && (value as { maxWaiting?: unknown }).maxWaiting === undefined;
-  return refuses ? { ...circuit, maxWaiting: 0 } : circuit;
 }
 
 function readClassify(inspector: Inspector, value: unknown): OwnFunctions {

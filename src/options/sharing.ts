@@ -20,9 +20,8 @@ export interface SharingOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * How long the first calls of a new isolate wait for the shared state; 0: not at all. Unless you set it, a call
-   * for the primary waits up to `timeoutMs` while another server may have that role.
-   * @default {100}
+   * How long the first calls of a new isolate wait for the shared state; 0: not at all.
+   * @default none: 100 ms, and up to `timeoutMs` in a call for the primary while another server may have that role
    * @range {0 to 10_000} ms
    */
   readonly coldWaitMs?: number;
@@ -55,6 +54,8 @@ export interface SharingOptions {
   readonly quorumRatio?: number;
 }
 
+type Numbers = Required<Omit<SharingOptions, "coldWaitMs">> & Pick<SharingOptions, "coldWaitMs">;
+
 /**
  * Reads the `store` and `sharing` options. The shared circuit breakers and slow start use the client's own
  * `circuit`, `outlier` and `rampMs`.
@@ -64,7 +65,7 @@ export function readSharing(
   given: Readonly<Record<string, unknown>>,
   { circuit, outlier, rampMs }: Pick<Settings, "circuit" | "outlier" | "rampMs">,
 ): StoreSettings {
-  const { timeoutMs, coldWaitMs, ...numbers } = inspector.group<Required<SharingOptions>>(
+  const { timeoutMs, coldWaitMs, ...numbers } = inspector.group<Numbers>(
     "sharing",
     given["sharing"],
     RULES.sharing,
@@ -92,9 +93,7 @@ export function readSharing(
       "a store, such as memoryStore(), redisStore(…) or durableObject(…)",
     );
   }
-  const isColdWaitGiven =
-    (given["sharing"] as SharingOptions | undefined)?.coldWaitMs !== undefined;
-  return { store: store as Store | undefined, timeoutMs, coldWaitMs, isColdWaitGiven, rules };
+  return { store: store as Store | undefined, timeoutMs, coldWaitMs, rules };
 }
 
 function isStore(value: unknown): value is Store {

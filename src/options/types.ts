@@ -157,7 +157,7 @@ export interface PoolOptions {
   // As in pg-pool and postgres.js.
   /**
    * Most connections to one endpoint.
-   * @default {10}
+   * @default none: 10, or the `max` of a `holdfast/pg` pool if that is larger
    * @range {1 to 10_000} count
    */
   readonly max?: number;
@@ -170,9 +170,8 @@ export interface PoolOptions {
   readonly maxQueue?: number;
   // As in MongoDB CMAP.
   /**
-   * Most connects to one endpoint at once. Unless you set this, each quick login raises it by three, until one
-   * fails or takes a second.
-   * @default {2}; 3 in a request of a Worker
+   * Most connects to one endpoint at once.
+   * @default none: 2, or 3 in a request of a Worker, and 3 more after each quick login, until one fails or takes a second
    * @range {1 to 1_000} count
    */
   readonly maxConnecting?: number;
@@ -183,9 +182,8 @@ export interface PoolOptions {
    */
   readonly maxPipeline?: number;
   /**
-   * How long a call waits for a connection before it tries another endpoint. Unless you set this, a call waits until
-   * its deadline if there is no other endpoint or the queue moves fast enough.
-   * @default {5_000}
+   * How long a call waits for a connection before it tries another endpoint, or fails.
+   * @default none: 5 s, and until the call's deadline if there is no other endpoint or the queue moves fast enough
    * @range {1 to 2_147_483_647} ms
    */
   readonly acquireTimeoutMs?: number;

@@ -27,7 +27,7 @@ const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     // Out of file descriptors, local ports or buffers (errno(3), connect(2)).
     ["EMFILE ENFILE ENOBUFS ENOMEM EADDRNOTAVAIL", OUR_LIMIT],
     // An address that is invalid as it is written, or that the process may not use.
-    ["EACCES EPERM EAFNOSUPPORT ENAMETOOLONG", MISCONFIGURED],
+    ["EACCES EPERM ERR_ACCESS_DENIED EAFNOSUPPORT ENAMETOOLONG", MISCONFIGURED],
     ["ERR_INVALID_URL ERR_INVALID_ARG_VALUE ERR_SOCKET_BAD_PORT", MISCONFIGURED],
     // workerd: a TLS option it does not know, such as `rejectUnauthorized: false`.
     ["ERR_OPTION_NOT_IMPLEMENTED", MISCONFIGURED],

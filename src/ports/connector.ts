@@ -497,6 +497,8 @@ export interface Connector {
   readonly scalesToZero?: boolean;
   /** @internal What a store knows the server by. Absent: by the endpoint's id. */
   readonly serverAddress?: ServerAddress | undefined;
+  /** @internal Its address is not named as loopback. A new client then takes a refused connect for a restart. */
+  readonly isRemote?: boolean;
   /** @internal The provider fails over behind the address, so the endpoint is never promoted in place of another. */
   readonly hasFixedRole?: boolean;
   /** @internal For a drop-in's own client: whether another client of this process has had an answer from its address. */

@@ -41,6 +41,7 @@ export function applySnapshot(
       endpoint.shared.changes = entry.changes ?? [];
       const open = openChange(endpoint.shared.changes);
       endpoint.shared.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
+      endpoint.shared.failures = entry.failures;
       endpoint.shared.calledAt = entry.calledAt ?? -Infinity;
       applyRemoval(client, endpoint, entry);
       if (entry.lag) applyStoredLag(client, endpoint, entry.lag);

@@ -11,7 +11,7 @@
  * @module
  */
 
-import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
+import { failureOf, isLoginError, lastErrorOf, ownFailures } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
 import { callReportOf } from "./shared-calls.ts";
 import { lagReportOf } from "./shared-lag.ts";
@@ -28,6 +28,7 @@ import { isBarred } from "../model/role-event.ts";
 import { isManaged } from "../topology/presumed-primary.ts";
 import { databasesToShare } from "../topology/uncompared-database.ts";
 import { isProber } from "./monitor-lease.ts";
+import { sentFailures } from "./rules/failure-record.ts";
 
 /**
  * A process whose last answer is younger than this counts as a user of the endpoint: as long as the
@@ -82,11 +83,13 @@ function endpointReportOf(
   // A replica that is down becomes outdated by a promotion, without a report of its own.
   const decidedAt = client.topology.decision?.at ?? -Infinity;
   const failure = failureOf(endpoint);
+  const failures = ownFailures(endpoint);
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
+    ...(failures && { failures: sentFailures(failures, now) }),
     ...followedBy(member, decidedAt),
     ...(isBarred(member.role) && !isInDoubt(client.topology, member) && member.said &&
       // A bar records another database, except at a service, where no decisions are recorded.

@@ -57,6 +57,10 @@ export function lastReport(client: SharingClient): Promise<void> | undefined {
     }
     // A store that has just failed would only delay the end.
     if (sharedState.hasNews && isStoreWell(sharedState)) await sync(client, sharedState);
+    if (sharedState.hasNews && sharedState.cached?.repeatInMs !== undefined) {
+      await pollWhile(client, POLL_MS, () => clock.now() < sharedState.dueAt);
+      await sync(client, sharedState);
+    }
     await allDelivered(client);
   };
   return sharedState.hasNews || isBusy() || judged().length > 0 ? finish() : undefined;

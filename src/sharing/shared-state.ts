@@ -16,6 +16,9 @@ import type { CachedEndpoint } from "./rules/merge.ts";
 import type { LeasingStore, Store, StrongStore } from "../ports/store.ts";
 import type { EndpointSharedState, SharedState, SharingClient } from "./state.ts";
 
+/** How long the first calls wait for the shared state without the option `sharing.coldWaitMs` (our choice). */
+export const COLD_WAIT_MS = 100;
+
 /**
  * A request that was cut off never ends its sync. After this many timeouts the sync counts as over.
  */
@@ -75,6 +78,7 @@ export function createEndpointSharedState(): EndpointSharedState {
     failedAt: -Infinity,
     calledAt: -Infinity,
     downSince: undefined,
+    failures: undefined,
     suspicion: undefined,
     followedAt: -Infinity,
     slowProbeAt: -Infinity,
@@ -139,7 +143,7 @@ export function coldStartWaitMs({ sharedState, settings, runtime }: SharingClien
   // Where no timer runs, a tick syncs before it probes.
   const knows = !sharedState || sharedState.cached !== undefined ||
     !runtime.background;
-  return knows ? 0 : settings.sharing.coldWaitMs;
+  return knows ? 0 : settings.sharing.coldWaitMs ?? COLD_WAIT_MS;
 }
 
 /**
@@ -168,7 +172,7 @@ export function isLoading(client: SharingClient, sharedState: SharedState, now: 
 export function awaitsRecord(client: SharingClient, now: number): boolean {
   const { sharedState, settings, endpoints } = client;
   return sharedState?.syncingSince !== undefined && endpoints.size > 1 &&
-    !settings.sharing.isColdWaitGiven && isLoading(client, sharedState, now);
+    settings.sharing.coldWaitMs === undefined && isLoading(client, sharedState, now);
 }
 
 /** A process is steady after so many syncs in a row at the store's interval: occasional calls keep it once by chance (our choice). */

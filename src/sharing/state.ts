@@ -21,10 +21,8 @@ export interface StoreSettings {
   readonly store: Store | undefined;
   /** The timeout of one request to the store. */
   readonly timeoutMs: number;
-  /** How long the first calls of a process wait for the shared state; 0: not at all. */
-  readonly coldWaitMs: number;
-  /** The application has set that limit, so it holds for a call to the primary too. */
-  readonly isColdWaitGiven: boolean;
+  /** How long the first calls of a process wait for the shared state. `undefined`: a call for the primary may wait longer. */
+  readonly coldWaitMs: number | undefined;
   readonly rules: ClusterRules;
 }
 
@@ -173,6 +171,7 @@ export interface EndpointSharedState extends StoredFindings {
   failedAt: number;
   calledAt: number;
   downSince: number | undefined;
+  failures: StoredFindings["failures"];
   suspicion: StoredFindings["suspicion"];
   /** When a call to it last led to a report or a check (`shared-calls.ts`). */
   followedAt: number;

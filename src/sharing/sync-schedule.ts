@@ -28,7 +28,7 @@ import type {
 } from "./state.ts";
 import { followCalls } from "./shared-calls.ts";
 import { hasLagNews, isUnconfirmedStop, measureAndReport, reportLagNews } from "./shared-lag.ts";
-import { isFirstAnswer, newsDueAt, sync } from "./sync.ts";
+import { hasNewsOfFailures, isFirstAnswer, newsDueAt, sync } from "./sync.ts";
 import { pollWhile, wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import { allDelivered, isDelivering } from "../observability/alert-queues.ts";
@@ -71,11 +71,14 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     const endpoint = client.endpoints.get(id);
     if (!endpoint || from !== "alive") return;
     endpoint.shared.failingSince = client.runtime.clock.now();
-    if (!endpoint.shared.suspicion && !endpoint.shared.adopted) hurry();
+    const isKnown = endpoint.shared.suspicion !== undefined ||
+      endpoint.shared.adopted !== undefined;
+    if (!isKnown || hasNewsOfFailures(endpoint, sharedState.syncedAt)) hurry();
   });
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
     if (ok && !endpoint?.member.said && hasDoubtedRole(client)) hurry();
+    if (endpoint && hasNewsOfFailures(endpoint, sharedState.syncedAt)) hurry();
     if (!ok || !endpoint || endpoint.shared.granted?.isRunning) return;
     const trial = repeatTrial(client, sharedState, endpoint);
     if (trial) return client.scope.keep(trial.then(hurry));
@@ -151,10 +154,11 @@ export function syncWithCall(scope: SharingScope, now: number, answeredBy?: Shar
   if (!sharedState) return;
   sharedState.calledAt = now;
   // The evidence of an outage may expire before its end is recorded. Then the first answer is news.
-  const since = answeredBy?.shared.suspicion?.since ??
+  const since = answeredBy?.shared.suspicion?.since ?? answeredBy?.shared.failures?.lastAt ??
     (answeredBy?.answered === 1 ? answeredBy.shared.downSince : undefined);
   if (since !== undefined && answeredBy && answeredCallAt(answeredBy) > since) {
     answeredBy.shared.suspicion = undefined;
+    answeredBy.shared.failures = undefined;
     syncSoon(client, sharedState);
   }
   if (answeredBy && isFirstAnswer(sharedState, answeredBy)) syncSoon(client, sharedState);

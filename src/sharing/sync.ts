@@ -27,6 +27,8 @@ import { hasRecordedAnswer, isFresh, noteInterval, STORE_CIRCUIT } from "./share
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
+import { renews } from "../health/rules/failure-run.ts";
+import { ownFailures } from "../health/unavailable-reason.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;
@@ -88,9 +90,13 @@ async function exchangeState(
     );
     // With a distant store, the first call has ended by now.
     sharedState.hasNews ||= [...client.endpoints.values()].some((one) =>
-      isFirstAnswer(sharedState, one)
+      isFirstAnswer(sharedState, one) || hasNewsOfFailures(one, startedAt)
     );
     if (sharedState.hasNews) sharedState.dueAt = newsDueAt(client, sharedState);
+    if (snapshot.repeatInMs !== undefined) {
+      sharedState.hasNews = true;
+      sharedState.dueAt = clock.now() + snapshot.repeatInMs * (1 + random());
+    }
   } catch (error) {
     fail(client, sharedState, error);
     // A distant store may have time for a read, but not for the write after it.
@@ -109,6 +115,15 @@ export function isFirstAnswer(sharedState: SharedState, endpoint: HealthEndpoint
   const { counts, cached } = sharedState;
   return counts.syncs === 1 && cached !== undefined && answeredAt(endpoint) > -Infinity &&
     !hasRecordedAnswer(sharedState, endpoint.id);
+}
+
+/** Whether an answer after `reportedAt` ends the store's run of failures, or a failure after it has to renew that record. */
+export function hasNewsOfFailures(endpoint: HealthEndpoint, reportedAt: number): boolean {
+  const recorded = endpoint.shared.failures;
+  if (!recorded) return false;
+  const own = ownFailures(endpoint);
+  if (own) return own.lastAt > reportedAt && renews(own, recorded);
+  return answeredAt(endpoint) > Math.max(reportedAt, recorded.lastAt);
 }
 
 /**
@@ -241,6 +256,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
 function dropReportedStates(client: SharingClient): void {
   for (const endpoint of client.endpoints.values()) {
     endpoint.shared.downSince = undefined;
+    endpoint.shared.failures = undefined;
     endpoint.shared.changes = [];
     const { adopted } = endpoint.shared;
     if (!adopted || adopted.kind === "isolated") continue;

@@ -37,6 +37,7 @@ import { type NeonOptions, type NeonTarget, OPTION_TYPES, readOptions } from "./
 import { fixedSecrets } from "./secrets.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 import { parseStoredRows } from "./values.ts";
+import { isRemoteUrl } from "../../shared/web/loopback.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
 export type { ClientOptions };
@@ -131,6 +132,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     listens: hasSessions,
     problems,
     serverAddress: { hosts: [`${host}:${port}`], urls, database, user, options },
+    isRemote: isRemoteUrl(target.sqlUrl),
     scalesToZero: target.scalesToZero,
     hasFixedRole: true,
     // The new connector inherits no state: no pending cancel requests, lag measurements or list of refused queries.

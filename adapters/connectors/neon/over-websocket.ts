@@ -13,6 +13,7 @@ import { NeonConnection } from "./connection.ts";
 import { Lookups } from "./lookups.ts";
 import type { NeonTarget } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
+import { isRemoteUrl } from "../../shared/web/loopback.ts";
 
 /** Sets `knownAddress.hasAnswered` after a login. */
 export function overWebSocket(
@@ -41,6 +42,7 @@ export function overWebSocket(
     appliesSettings: true,
     hasPortals: true,
     serverAddress: { hosts: [`${host}:${port}`], urls, database, user, options },
+    isRemote: isRemoteUrl(webSocketUrl),
     scalesToZero: target.scalesToZero,
     hasFixedRole: true,
     knownAddress,

@@ -8,7 +8,8 @@
  * @module
  */
 
-import { type NodeSocket, watchForSocket } from "./node-socket.ts";
+import { networkCodeOf } from "../../shared/fetch/no-response.ts";
+import { type NodeSocket, watchConnectErrors, watchForSocket } from "./node-socket.ts";
 import type { WebSocketClass, WebSocketLike } from "./options.ts";
 
 /** Receives the failures of a {@link DriverWebSocket}. */
@@ -27,6 +28,8 @@ export class DriverWebSocket {
   binaryType = "arraybuffer";
   readonly #socket: WebSocketLike;
   readonly #listener: WebSocketListener;
+  /** Stops watching, and returns the error of Node's connect. */
+  readonly #connectErrors: () => unknown;
   #onMessage: DriverEventListener | undefined;
   #onClosed: (() => void) | undefined;
   #isClosed = false;
@@ -40,7 +43,11 @@ export class DriverWebSocket {
     this.#socket.addEventListener("message", (event) => {
       this.#guard(() => this.#onMessage?.({ data: "data" in event ? event.data : undefined }));
     });
-    this.#socket.addEventListener("error", (event) => this.#lost(codeOf(event), event));
+    this.#connectErrors = watchConnectErrors(url);
+    this.#socket.addEventListener("open", () => this.#connectErrors());
+    this.#socket.addEventListener("error", (event) => {
+      this.#lost(codeOf(event) ?? networkCodeOf(this.#connectErrors()), event);
+    });
     this.#socket.addEventListener("close", () => this.#lost(undefined));
   }
 
@@ -77,6 +84,7 @@ export class DriverWebSocket {
   /** Closes the WebSocket without notifying any listener. */
   close(): void {
     this.#isClosed = true;
+    this.#connectErrors();
     // A dead peer never completes the closing handshake.
     this.setRef(false);
     try {
@@ -112,10 +120,10 @@ export class DriverWebSocket {
   }
 }
 
-/** Returns the system error code of an error event. Only Node and the package `ws` provide a code. */
+/** The system's code for an error event. workerd reports a failed name lookup only as an internal error. */
 function codeOf(event: object): string | undefined {
-  if (!("error" in event)) return undefined;
-  const { error } = event;
-  if (typeof error !== "object" || error === null || !("code" in error)) return undefined;
-  return typeof error.code === "string" && error.code !== "" ? error.code : undefined;
+  const { error, message = "" } = event as { readonly error?: unknown; readonly message?: string };
+  const status = /status code 101 .* received (\d{3})/.exec(message)?.[1];
+  if (status !== undefined) return `HTTP_${status}`;
+  return message.includes("internal error") ? "INTERNAL_ERROR" : networkCodeOf(error);
 }

@@ -40,6 +40,7 @@ import { valueOption } from "../../../src/ports/value-options.ts";
 import { connectLazily, refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
 import { parseStoredRows } from "./reply.ts";
+import { isRemoteUrl } from "../../shared/web/loopback.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
@@ -149,6 +150,7 @@ function connectorTo(
       database: target.username,
       target: target.isReplica ? "replica" : undefined,
     },
+    isRemote: isRemoteUrl(target.base),
     scalesToZero: false,
     hasFixedRole: true,
     // The new connector starts without cached sessions or health check state.

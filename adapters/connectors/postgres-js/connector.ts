@@ -22,7 +22,7 @@ import { toHosts } from "../../shared/postgres/connecting/several-hosts.ts";
 import { CANCEL_LIMIT_MS, Cancels } from "../../shared/postgres/protocol/cancel-request.ts";
 import { connectionFailure, credentialsFailure } from "../../shared/postgres/protocol/failure.ts";
 import { PostgresJsConnection } from "./connection.ts";
-import { hostsOf, isBehindHyperdrive, serverAddressOf } from "./hosts.ts";
+import { hostsOf, isBehindHyperdrive, isRemote, serverAddressOf } from "./hosts.ts";
 import {
   endAtOnce,
   failureOf,
@@ -66,6 +66,7 @@ export function connectorOver(given: PostgresJsTarget): Connector {
     maxParams: MAX_PARAMS,
     problems,
     serverAddress,
+    isRemote: problems.length === 0 && isRemote(target),
     renew: () => connectorOver(given),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };

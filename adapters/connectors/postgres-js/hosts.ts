@@ -8,6 +8,7 @@ import type { ServerAddress } from "../../../src/ports/server-address.ts";
 import { addressOfBinding, isHyperdriveHost } from "../../shared/postgres/config/hyperdrive.ts";
 import type { SessionType } from "../../shared/postgres/config/url.ts";
 import { newInstance, type PostgresJsTarget } from "./instance.ts";
+import { isLoopback } from "../../shared/postgres/config/tls.ts";
 
 /** One target per host, and the `target_session_attrs` value that was removed from the targets. */
 export interface Hosts {
@@ -18,6 +19,13 @@ export interface Hosts {
 /** Whether the target is a Hyperdrive binding or has a Hyperdrive host name. */
 export function isBehindHyperdrive(target: PostgresJsTarget): boolean {
   return target.binding !== undefined || newInstance(target).options.host.some(isHyperdriveHost);
+}
+
+/** Whether the target names another machine. */
+export function isRemote(target: PostgresJsTarget): boolean {
+  if (target.binding !== undefined) return true;
+  const { host, path } = newInstance(target).options;
+  return !path && !host.every(isLoopback);
 }
 
 /** Splits a target by host. Returns `undefined` if there is only one host, or if postgres.js has to choose the host. */

@@ -21,7 +21,7 @@ import {
 } from "../../shared/postgres/config/options.ts";
 import { formatHostPort } from "../../shared/postgres/config/primary-conninfo.ts";
 import { refuseToConnect } from "../../shared/postgres/config/raw-options.ts";
-import { weakestMode } from "../../shared/postgres/config/tls.ts";
+import { isLoopback, weakestMode } from "../../shared/postgres/config/tls.ts";
 import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
@@ -120,6 +120,7 @@ export function connectorTo(
     problems,
     scalesToZero: target.scalesToZero,
     serverAddress: serverAddressOf(target),
+    isRemote: [target.address, ...target.others].some(({ host }) => !isLoopback(host)),
     ...(followAt === undefined ? {} : { followAt }),
     ...(direct ? { direct } : {}),
     // The new connector starts without pending cancels, lag measurements or cached types. Only the pauses after refused logins are kept.

@@ -13,6 +13,7 @@ import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type RemoteTarget } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";
 import { prerenderGate } from "../../shared/fetch/prerender-gate.ts";
+import { isRemoteUrl } from "../../shared/web/loopback.ts";
 
 export type { RemoteFetch, RemoteOptions } from "./options.ts";
 
@@ -79,6 +80,7 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
       target.dialect === "mysql" ? {} : valueOptionsOf({ timestamp: target.timestamp }),
     problems,
     serverAddress: { hosts: [target.base] },
+    isRemote: isRemoteUrl(target.base),
     renew: () => connectorTo(target, problems),
     connect: problems.length > 0 ? refuseToConnect("remote", problems) : open,
   };

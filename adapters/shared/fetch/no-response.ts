@@ -15,7 +15,7 @@ import { requestLimit } from "../runtimes/request-limit.ts";
  * failed. Other errors of TLS, such as a damaged record, may also come after the request.
  */
 const NOT_CONNECTED =
-  /^(ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_.*|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_SOCKET_CONNECTION_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*|UNABLE_TO_VERIFY_LEAF_SIGNATURE|HOSTNAME_MISMATCH|INVALID_CA|DNS.*|ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|UNRECOGNIZED_NAME))$/;
+  /^(ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_.*|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_SOCKET_CONNECTION_TIMEOUT|ERR_INVALID_URL|ERR_ACCESS_DENIED|ERR_TLS_.*|.*CERT.*|UNABLE_TO_VERIFY_LEAF_SIGNATURE|HOSTNAME_MISMATCH|INVALID_CA|DNS.*|ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|UNRECOGNIZED_NAME))$/;
 
 /**
  * Matches the message of a failed socket read or write. An established connection that loses its route or address can
@@ -34,9 +34,20 @@ const NOT_CONNECTED_MESSAGES =
 const CODE_ALIASES: Readonly<Record<string, string>> = {
   ConnectionRefused: "ECONNREFUSED",
   UND_ERR_CONNECT_TIMEOUT: "ETIMEDOUT",
+  ERR_SOCKET_CONNECTION_TIMEOUT: "ETIMEDOUT",
   UND_ERR_SOCKET: "ECONNRESET",
   ConnectionClosed: "ECONNRESET",
 };
+
+/** Deno and workerd say only in words why a `fetch` or a WebSocket has failed (measured with Deno 2.9 and workerd 2026-12). */
+const CODES_OF_MESSAGES: readonly (readonly [RegExp, string])[] = [
+  [/dns error|failed to lookup address/, "ENOTFOUND"],
+  [/^Requires net access/, "ERR_ACCESS_DENIED"],
+  [/tcp connect error: Connection refused/, "ECONNREFUSED"],
+  [/tcp connect error: .*timed out/, "ETIMEDOUT"],
+  [/tcp connect error: No route to host/, "EHOSTUNREACH"],
+  [/^Network connection lost/, "CONNECTION_CLOSED"],
+];
 
 /** How many levels of nested errors are searched for a code. */
 const MAX_DEPTH = 4;
@@ -48,7 +59,7 @@ export function noResponse(error: unknown, aliases: typeof CODE_ALIASES = CODE_A
   const limit = requestLimit(error);
   if (limit !== undefined) return limit;
   const errors = withCauses(error, MAX_DEPTH);
-  const code = errors.map((one) => one.code).find(isText);
+  const code = networkCodeOf(error);
   const text = errors.map(({ message, syscall }) => `${message} ${syscall} ${code}`).join("\n");
   const isUnsent = (NOT_CONNECTED.test(code ?? "") || NOT_CONNECTED_MESSAGES.test(text)) &&
     !ON_OPEN_CONNECTION.test(text);
@@ -62,6 +73,14 @@ export function noResponse(error: unknown, aliases: typeof CODE_ALIASES = CODE_A
     message: !isText(message) || message.includes("://") ? "The request got no response" : message,
     connection: "broken",
   });
+}
+
+/** The system's code for the error of a `fetch` or a WebSocket. */
+export function networkCodeOf(error: unknown): string | undefined {
+  const errors = withCauses(error, MAX_DEPTH);
+  return errors.map(({ code }) => code).find(isText) ??
+    CODES_OF_MESSAGES.find(([words]) => errors.some(({ message = "" }) => words.test(message)))
+      ?.[1];
 }
 
 /** Creates the failure for a truncated or malformed response. */

@@ -18,7 +18,9 @@ export function ageSnapshot(snapshot: Snapshot, byMs: number): Snapshot {
 }
 
 function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot {
-  const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
+  // An answer may have ended a run of failures since, and calls would then not wait for the next restart.
+  const { failures: _failures, ...known } = endpoint;
+  const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = known;
   const { decision, answeredAgoMs, calledAgoMs, aloneForMs } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {

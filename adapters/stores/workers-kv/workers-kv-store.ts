@@ -112,10 +112,8 @@ export function workersKv(
       await pause(WRITE_EVERY_MS, terms?.signal);
     }
     const text = await read("state");
-    const { cluster, now } = newer(
-      readStoredState({ text, mark: "", now: epochMs() }, NAME),
-      local,
-    );
+    const stored = readStoredState({ text, mark: "", now: epochMs() }, NAME);
+    const { cluster, now } = newer(stored, local);
     const context = { now, step: { random, rules } };
     const after = mergeReport(cluster, report, context);
     const own = stateFor(after, { type: "report", report });
@@ -128,7 +126,11 @@ export function workersKv(
     if (!isUnwritten) return snapshot;
     // A change within a second of the last write waits for a later sync, and `nextSyncMs` asks for that. `Math.abs`
     // keeps a clock that was set back from blocking writes.
-    if (Math.abs(now - writtenAt) < WRITE_EVERY_MS) return { ...snapshot, nextSyncMs: MIN_SYNC_MS };
+    const later = {
+      nextSyncMs: MIN_SYNC_MS,
+      ...(endsFailures(stored.cluster, after) && { repeatInMs: WRITE_EVERY_MS }),
+    };
+    if (Math.abs(now - writtenAt) < WRITE_EVERY_MS) return { ...snapshot, ...later };
     isUnwritten = false;
     writtenAt = now;
     // What was read is of use even if the write fails, and each report repeats the isolate's observations.
@@ -144,7 +146,7 @@ export function workersKv(
         return {
           ...snapshot,
           refusal: message,
-          ...(isContended && { isContended, nextSyncMs: MIN_SYNC_MS }),
+          ...(isContended && { isContended, ...later }),
         };
       },
     );
@@ -165,10 +167,17 @@ export function workersKv(
 }
 
 function hasFinding(
-  { answeredAt, role, lag, suspicion, accusers, circuit }: SharedEndpoint,
+  { answeredAt, role, lag, suspicion, failures, accusers, circuit }: SharedEndpoint,
 ): boolean {
-  return (answeredAt ?? role ?? lag ?? suspicion ?? accusers[0]) !== undefined ||
+  return (answeredAt ?? role ?? lag ?? suspicion ?? failures ?? accusers[0]) !== undefined ||
     circuit.phase !== "closed";
+}
+
+/** Whether an answer has ended a stored run of failures. Until that is written, no new isolate waits for the next restart. */
+function endsFailures(stored: Cluster, after: Cluster): boolean {
+  return stored.endpoints.some(({ id, failures }) =>
+    failures !== undefined && after.endpoints.some((one) => one.id === id && !one.failures)
+  );
 }
 
 /** How long the local state may override a stale KV read. After a minute, a write is either visible or overwritten. */

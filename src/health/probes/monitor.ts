@@ -36,12 +36,12 @@ import {
   probeDueAt,
   type ProbeFacts,
   unansweredPauseMs,
+  USUAL_INTERVAL_MS,
 } from "../rules/probe-schedule.ts";
 import { forgetOutdatedLag } from "../replication-lag.ts";
 import { checksFollowCalls, lagCheckDueAt } from "../checks-after-calls.ts";
 import { isBackAtOnce } from "../stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, Monitor } from "../state.ts";
-import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import { noteHealthCheck } from "../../pool/lease.ts";
 import { isReached } from "../../pool/reached.ts";
 import { answeredAt, answeredCallAt } from "../../topology/last-answer.ts";
@@ -262,7 +262,7 @@ function scheduledAt(client: HealthClient, endpoint: HealthEndpoint, now: number
     probeDueAt({
       ...probes,
       duty,
-      intervalMs: settings.probe.intervalMs || PROBE_NUMBERS.intervalMs,
+      intervalMs: settings.probe.intervalMs || USUAL_INTERVAL_MS,
       health,
       // Calls fail until a check finds the end of the stall, so checks become rare only without calls.
       healthSince: isBackAtOnce(client, endpoint)

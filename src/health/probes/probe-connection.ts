@@ -14,7 +14,6 @@ import { isOtherRequestIo } from "../../outcomes/other-request-io.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import { redact } from "../../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
-import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 import type { OutcomeKind } from "../../model/outcome.ts";
 import type { LoginReport } from "../../ports/connector.ts";
 import type { RoleReport } from "../../model/role-report.ts";
@@ -35,6 +34,7 @@ import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-conne
 import { borrowFirst } from "./first-login.ts";
 import { SLOWER } from "../../topology/rules/silence-limits.ts";
 import { answeredCallAt } from "../../topology/last-answer.ts";
+import { USUAL_INTERVAL_MS } from "../rules/probe-schedule.ts";
 
 /** A slow endpoint gets longer for a probe, but at most this many times the timeout. */
 const MOST_TIMEOUTS = 10;
@@ -125,13 +125,13 @@ async function ask(run: ProbeRun): Promise<ProbeResult> {
     const queued = failure.code === "SILENT" ? awaitFetchQueue(run) : undefined;
     if (queued && await queued) return await probeConnection(run);
     endpoint.lacksCredentials = failure.code === NO_CALLER;
-    if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
+    if (endpoint.lacksCredentials) return withoutCredentials(run, failure);
     const open = await askInUse(run, bound, failure, kind === "overloaded");
     if (open) return open;
     if (!mayHaveNoCaller(scope) || !mayLackCaller(failure, endpoint.connector)) {
       return recordFailedProbe(run, failure, kind);
     }
-    const pauseMs = client.settings.probe.intervalMs || PROBE_NUMBERS.intervalMs;
+    const pauseMs = client.settings.probe.intervalMs || USUAL_INTERVAL_MS;
     client.monitor.awaitingCaller.set(endpoint, bound.clock.now() + pauseMs);
     return NEEDS_CALLER;
   }
@@ -157,7 +157,7 @@ function recordFailedProbe(run: ProbeRun, failure: Failure, kind: OutcomeKind): 
   if (isNews) {
     recordFailedRequest(endpoint, failure);
     const fields = detailsOfFailure(failure);
-    recordError(endpoint, { kind, message: redact(failure), fields });
+    recordError(endpoint, { kind, message: redact(failure), fields }, scope.runtime.clock.now());
   }
   const answered = failure.origin === "server" && kind !== "unavailable" &&
     kind !== "disconnected";
@@ -178,7 +178,7 @@ function noteStall({ scope, endpoint, startedAt }: ProbeRun, { code }: Failure):
 }
 
 /** The endpoint has answered with a refusal that only concerns this probe. It keeps the role that it has. */
-function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeResult {
+function withoutCredentials({ scope, endpoint }: ProbeRun, failure: Failure): ProbeResult {
   const { role, said: lastReport } = endpoint.member;
   const report = lastReport?.report ??
     (role === "primary" || role === "replica" ? { role } : undefined);
@@ -188,7 +188,7 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
       kind: "misconfigured",
       message: redact(failure),
       fields: { networkCode: CREDENTIALS_FAILED },
-    });
+    }, scope.runtime.clock.now());
   }
   return { alive: true, report };
 }

@@ -8,6 +8,9 @@
 import { type Circuit, cooldownMs } from "./circuit-breaker.ts";
 import type { Health } from "./health-state.ts";
 
+/** The interval without the option `probe.intervalMs`, before it grows (MongoDB's heartbeatFrequencyMS). */
+export const USUAL_INTERVAL_MS = 10_000;
+
 /** The least time between two checks of an endpoint that answers (MongoDB's minHeartbeatFrequencyMS). */
 export const MIN_INTERVAL_MS = 500;
 

@@ -27,7 +27,7 @@ export const RECOVERY_NUMBERS = {
 };
 
 export const PROBE_NUMBERS = {
-  intervalMs: 10_000,
+  intervalMs: undefined,
   timeoutMs: 1_000,
   doubtAfterMs: 1_000,
   fall: 3,
@@ -64,7 +64,7 @@ export const RETRY_BUDGET_NUMBERS = { ratio: 0.2, minRetriesPerSecond: 10 };
 
 export const SHARING_NUMBERS = {
   timeoutMs: 500,
-  coldWaitMs: 100,
+  coldWaitMs: undefined,
   quietSyncMs: 10_000,
   busySyncMs: 1_000,
   syncsPerSecond: 200,

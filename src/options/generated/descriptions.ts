@@ -104,11 +104,10 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "pool.max": "Most connections to one endpoint.",
   "pool.maxQueue":
     "Most calls that wait for a connection to one endpoint. A waiting query takes about 3 kB.",
-  "pool.maxConnecting":
-    "Most connects to one endpoint at once. Unless you set this, each quick login raises it by three, until one fails or takes a second.",
+  "pool.maxConnecting": "Most connects to one endpoint at once.",
   "pool.maxPipeline": "Most quick statements sent together on one connection; 1: no pipelining.",
   "pool.acquireTimeoutMs":
-    "How long a call waits for a connection before it tries another endpoint. Unless you set this, a call waits until its deadline if there is no other endpoint or the queue moves fast enough.",
+    "How long a call waits for a connection before it tries another endpoint, or fails.",
   "pool.idleTimeoutMs":
     "How long a connection may be idle before it is closed; 0: as long as the client is in use.",
   "pool.maxLifetimeMs":
@@ -139,8 +138,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
     "After twice `windowMs` without a primary, waiting is turned off for at least this long.",
   "buffer.drain":
     "Waiting calls sent at once to a new primary; each response or slow call releases two more.",
-  "probe.intervalMs":
-    "Time between two probes of an endpoint; 0: no periodic probes. If absent, it grows up to a minute while nothing changes.",
+  "probe.intervalMs": "Time between two probes of an endpoint; 0: no periodic probes.",
   "probe.timeoutMs": "How long an endpoint may take to answer a probe.",
   "probe.doubtAfterMs":
     "How long a statement runs before its endpoint is probed; less if the endpoint is usually fast.",
@@ -184,7 +182,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "logQueries.slowMs": "Logs only the statements that took at least this long.",
   "sharing.timeoutMs": "The timeout of a request to the store.",
   "sharing.coldWaitMs":
-    "How long the first calls of a new isolate wait for the shared state; 0: not at all. Unless you set it, a call for the primary waits up to `timeoutMs` while another server may have that role.",
+    "How long the first calls of a new isolate wait for the shared state; 0: not at all.",
   "sharing.quietSyncMs": "Time between two syncs with the store while all endpoints are healthy.",
   "sharing.busySyncMs":
     "Time between two syncs after an endpoint has failed or come back. It grows to `quietSyncMs` as an outage lasts.",

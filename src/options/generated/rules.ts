@@ -92,11 +92,11 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
   },
   "pool": {
     min: numeric(0, "count", [0, 10_000]),
-    max: numeric(10, "count", [1, 10_000]),
+    max: numeric(undefined, "count", [1, 10_000]),
     maxQueue: numeric(250_000, "count", [0, 1_000_000]),
-    maxConnecting: numeric(2, "count", [1, 1_000]),
+    maxConnecting: numeric(undefined, "count", [1, 1_000]),
     maxPipeline: numeric(256, "count", [1, 1_000]),
-    acquireTimeoutMs: numeric(5_000, "ms", [1, 2_147_483_647]),
+    acquireTimeoutMs: numeric(undefined, "ms", [1, 2_147_483_647]),
     idleTimeoutMs: numeric(10_000, "ms", [0, 2_147_483_647]),
     maxLifetimeMs: numeric(3_600_000, "ms", [0, 2_147_483_647]),
     validateAfterIdleMs: numeric(30_000, "ms", [0, 2_147_483_647]),
@@ -132,7 +132,7 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
     drain: numeric(1, "count", [1, 10_000]),
   },
   "probe": {
-    intervalMs: numeric(10_000, "ms", [0, 2_147_483_647]),
+    intervalMs: numeric(undefined, "ms", [0, 2_147_483_647]),
     timeoutMs: numeric(1_000, "ms", [1, 2_147_483_647]),
     doubtAfterMs: numeric(1_000, "ms", [1, 2_147_483_647]),
     fall: numeric(3, "count", [1, 100]),
@@ -178,7 +178,7 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
   },
   "sharing": {
     timeoutMs: numeric(500, "ms", [1, 2_147_483_647]),
-    coldWaitMs: numeric(100, "ms", [0, 10_000]),
+    coldWaitMs: numeric(undefined, "ms", [0, 10_000]),
     quietSyncMs: numeric(10_000, "ms", [100, 20_000]),
     busySyncMs: numeric(1_000, "ms", [10, 20_000]),
     syncsPerSecond: numeric(200, "count", [1, 100_000]),

@@ -7,6 +7,7 @@
 import type { Ramp } from "../../health/rules/slow-start.ts";
 import type { EndpointSnapshot, Snapshot } from "../../model/shared-state.ts";
 import type { Assigned, SharedEndpoint } from "./state.ts";
+import { receivedFailures } from "./failure-record.ts";
 
 /** The longest time between two syncs, whatever the store says (our choice: ten minutes). */
 const MAX_SYNC_MS = 600_000;
@@ -31,6 +32,7 @@ export interface CachedEndpoint {
   readonly aloneSince?: number | undefined;
   /** Since when no process has had an answer after a failure. */
   readonly suspectSince?: number | undefined;
+  readonly failures?: SharedEndpoint["failures"];
   /** The check under way, and who makes it. */
   readonly trial?: EndpointSnapshot["trial"];
   /** Since when the endpoint is out, or held in use although it is down. */
@@ -63,6 +65,7 @@ export interface CachedSnapshot {
   readonly endpoints: readonly CachedEndpoint[];
   readonly assignment: Assigned | undefined;
   readonly alerts?: Snapshot["alerts"];
+  readonly repeatInMs?: number;
 }
 
 /**
@@ -101,6 +104,7 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     held,
     accused,
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
+    failures: told.failures && receivedFailures(told.failures, now),
     decision: told.decision && withInstant(told.decision, now),
     answeredAt: told.answeredAgoMs === undefined ? undefined : now - told.answeredAgoMs,
     calledAt: told.calledAgoMs === undefined ? undefined : now - told.calledAgoMs,

@@ -108,6 +108,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
     isConfirmed: readFlag,
     failure: readFailure,
   },
+  failures: { since: [readNumber, REQUIRED], lastAt: [readNumber, REQUIRED] },
   outdatedAt: readNumber,
   follows: FOLLOWED,
   database: readDigest,

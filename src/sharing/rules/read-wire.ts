@@ -23,6 +23,7 @@ import {
   type RoleClaim,
   type SentAlert,
   type SentDecision,
+  type SentFailures,
   SHARED_STATE_FORMAT,
   type Snapshot,
   type StateChange,
@@ -122,6 +123,11 @@ export const FOLLOWED: Schema<FollowedTimeline> = {
   timeline: [readCount, REQUIRED],
 };
 
+const FAILURES: Schema<SentFailures> = {
+  lastedMs: [readAmount, REQUIRED],
+  agoMs: [readAmount, REQUIRED],
+};
+
 const ROLE: Schema<RoleClaim> = {
   role: [toRole, REQUIRED],
   generation: readCount,
@@ -142,6 +148,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   agoMs: readMs,
   silent: readFlag,
   silentForMs: readMs,
+  failures: FAILURES,
   failure: readFailure,
   checks: readFlag,
   outdatedAgoMs: readMs,
@@ -193,6 +200,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   follows: FOLLOWED,
   database: readDigest,
   decision: { ...DECISION, number: [readCount, REQUIRED] },
+  failures: FAILURES,
   answeredAgoMs: readMs,
   calledAgoMs: readMs,
   aloneForMs: readMs,
@@ -229,6 +237,7 @@ export const SNAPSHOT: Schema<Omit<Snapshot, "servers">> = {
   unrecorded: readFlag,
   refusal: toReason,
   isContended: readFlag,
+  repeatInMs: readMs,
 };
 
 /** An operator's command; `undefined`: it is invalid. */

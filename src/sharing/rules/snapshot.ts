@@ -16,6 +16,7 @@ import { size, spreadMs } from "./fleet.ts";
 import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
 import type { Cluster, SharedEndpoint } from "./state.ts";
+import { sentFailures } from "./failure-record.ts";
 
 /** The answer at `now`. `probes`: the store probes the endpoints itself. */
 export function snapshotOf(
@@ -83,6 +84,7 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     round: circuit.round,
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
+    ...(endpoint.failures && { failures: sentFailures(endpoint.failures, now) }),
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
     ...(follows && { follows }),
     ...(endpoint.database && { database: endpoint.database }),

@@ -18,6 +18,7 @@ import type {
   SentAlert,
   StateChange,
 } from "../../model/shared-state.ts";
+import type { FailureRun } from "../../health/rules/failure-run.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;
@@ -129,6 +130,8 @@ export interface SharedEndpoint {
   readonly circuit: SharedCircuit;
   readonly accusers: readonly Accuser[];
   readonly suspicion?: Suspicion;
+  /** The present run of failures (`failure-record.ts`). */
+  readonly failures?: FailureRun;
   /** When it was found not to follow the primary, unless it has had a role since. */
   readonly outdatedAt?: number;
   readonly follows?: FollowedTimeline;

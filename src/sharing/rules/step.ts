@@ -24,6 +24,7 @@ import { recordDecisions } from "./record-decision.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
 import type { Cluster, SharedEndpoint } from "./state.ts";
 import { checkDueAt } from "./suspicion.ts";
+import { recordFailures } from "./failure-record.ts";
 
 export type { ClusterEvent };
 
@@ -101,7 +102,7 @@ function report(cluster: Cluster, received: Report, now: number, context: StepCo
     fleet: recordReporter(fleet, received, now, context.rules),
   };
   const heard = decideAll(ingestReport(withReporter, received, terms), now, context);
-  let after = recordDecisions(heard, received, terms);
+  let after = recordFailures(recordDecisions(heard, received, terms), received, now);
   for (const { id, checks } of received.endpoints) {
     if (checks !== true) continue;
     const request = { endpoint: id, reporter: received.reporter };
@@ -165,9 +166,9 @@ function isNews(before: Cluster, after: Cluster): boolean {
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];
     return !was || isLagNews(was.lag, one.lag) || callPeriodOf(was) !== callPeriodOf(one) ||
-      (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
-        one[name] !== was[name]
-      ) ||
+      (["id", "circuit", "removed", "heldSince", "ramp", "suspicion", "failures"] as const).some((
+        name,
+      ) => one[name] !== was[name]) ||
       one.follows?.timeline !== was.follows?.timeline || one.database !== was.database ||
       one.decision !== was.decision || one.aloneSince !== was.aloneSince ||
       (["outdatedAt", "answeredAt", "lacksWrites"] as const).some((name) =>

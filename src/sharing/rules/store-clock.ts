@@ -41,6 +41,7 @@ function endpointOnClock(before: SharedEndpoint, now: number, rules: ClusterRule
     },
     accusers: { firstAt: now, lastAt: now },
     suspicion: { since: now, checkedAt: now },
+    failures: { since: now, lastAt: now },
     users: { at: now, from: now },
     heardAt: now,
     heldSince: now,

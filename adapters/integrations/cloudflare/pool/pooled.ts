@@ -97,6 +97,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
     serverAddress: connector?.serverAddress,
+    isRemote: connector?.isRemote === true,
     lends: connector,
     connections,
     endpoint,

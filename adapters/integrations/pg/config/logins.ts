@@ -10,6 +10,7 @@
 import { wait } from "../../../../src/async/wait.ts";
 import type { ClientState, EndpointState } from "../../../../src/client/client-state.ts";
 import { UnavailableError } from "../../../../src/errors.ts";
+import { mayRepeatLogin } from "../../../../src/failover/waiting/first-login.ts";
 import { askOverAny } from "../../../../src/health/probes/ask-over-any-connection.ts";
 import { CREDENTIALS_FAILED, Failure } from "../../../../src/model/failure.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
@@ -49,7 +50,7 @@ export class NewClients {
   #last: Promise<unknown> = Promise.resolve();
   /** The next check, which new clients share until it begins. A running check could miss a caller's recent `alter role`. */
   #next: Promise<void> | undefined;
-  #pausing: Promise<unknown> | undefined;
+  #pausing: Promise<boolean> | undefined;
 
   constructor(client: ClientState, logins: readonly ServerLogin[], countClients?: () => number) {
     this.#client = client;
@@ -76,11 +77,12 @@ export class NewClients {
     return this.#logins.some((login) => login.hasSucceeded);
   }
 
-  /** As in `pg`, the first login is tried once. With a `buffer` option it is repeated, as a call's is. */
+  /** The first login waits where a call would. */
   async #logInFirst(): Promise<void> {
     const client = this.#client;
-    const { runtime: { clock }, settings: { buffer, execution } } = client;
-    const endAt = clock.now() + (buffer.expectsFailover ? buffer.windowMs : 0);
+    const { runtime: { clock }, settings: { buffer, execution, maxConnectWaitMs } } = client;
+    // After `connectionTimeoutMillis` the caller has had its error.
+    const lastPauseAt = clock.now() + Math.min(buffer.windowMs - LOGIN_PAUSE_MS, maxConnectWaitMs);
     for (let most = this.#mostFirstLogins(); !this.#hasLoggedIn; most = 1) {
       const attempts = this.#logins.map((login) =>
         login.attempt(execution.timeout.connectionMs, most)
@@ -89,17 +91,28 @@ export class NewClients {
         () => [],
         (error: AggregateError) => error.errors as Failure[],
       );
-      const [failure] = failures, [login] = this.#logins;
+      const place = Math.max(0, failures.findIndex(isRefusal));
+      const failure = failures[place], login = this.#logins[place];
       if (!failure || !login) return;
-      const mayRepeat = clock.now() + LOGIN_PAUSE_MS <= endAt && !failures.every(isRefusal);
-      if (mayRepeat) await this.#pause();
+      const mayRepeat = clock.now() <= lastPauseAt && !isRefusal(failure) &&
+        await this.#pause(failures);
       if (!mayRepeat || client.closed) throw login.toError(failure);
     }
   }
 
-  /** Waiting clients share the pause, and so the login after it. */
-  #pause(): Promise<unknown> {
-    return this.#pausing ??= wait(this.#client, undefined, LOGIN_PAUSE_MS).finally(() => {
+  /** Waiting clients share the pause, and so the login after it. Resolves to `false` at once if they do not wait. */
+  #pause(failures: readonly Failure[]): Promise<boolean> {
+    const client = this.#client;
+    const pause = async (): Promise<boolean> => {
+      const byEndpoint = failures.flatMap((failure, i) => {
+        const endpoint = client.endpoints.get(this.#ids[i] ?? "");
+        return endpoint ? [[endpoint, failure] as const] : [];
+      });
+      if (!await mayRepeatLogin(client, new Map(byEndpoint))) return false;
+      await wait(client, undefined, LOGIN_PAUSE_MS);
+      return true;
+    };
+    return this.#pausing ??= pause().finally(() => {
       this.#pausing = undefined;
     });
   }
