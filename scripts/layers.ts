@@ -140,6 +140,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     imports: [
       "adapters/integrations/copy/",
       "src/client/client-state.ts",
+      "src/failover/waiting/first-login.ts",
       "src/health/probes/ask-over-any-connection.ts",
       "src/sessions/causal-session.ts",
     ],

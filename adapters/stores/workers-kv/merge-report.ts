@@ -11,6 +11,7 @@ import { agedPauseMs, type StepContext } from "../../../src/sharing/rules/shared
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
 import { stepSharedState } from "../../../src/sharing/rules/step.ts";
 import type { EndpointReport, Report, Snapshot } from "../../../src/model/shared-state.ts";
+import { isRecent } from "../../../src/health/rules/failure-run.ts";
 
 /** The current time, and the rules and random number for the state update. */
 export interface MergeContext {
@@ -41,7 +42,11 @@ function withPassedTrials(before: Cluster, report: Report, { now, step }: MergeC
   let cluster = before;
   const endpoints = report.endpoints.map(
     (given): EndpointReport => {
-      const { checks: _checks, trial: _trial, ...endpointReport } = given;
+      const { checks: _checks, trial: _trial, ...endpointReport } = withoutKnownFinding(
+        cluster,
+        given,
+        now,
+      );
       if (!isPassedTrial(cluster, endpointReport, now)) return endpointReport;
       const request = { endpoint: endpointReport.id, reporter: report.reporter };
       const claimed = stepSharedState(cluster, { type: "claim", request }, now, step);
@@ -56,6 +61,24 @@ function withPassedTrials(before: Cluster, report: Report, { now, step }: MergeC
     now,
     step,
   );
+}
+
+/** The age of a run of failures from which accusations are left out: a quorum has long been counted by then (our choice). */
+const KNOWN_AFTER_MS = 60_000;
+
+/**
+ * Each new isolate would write its accusation. That uses up the day's quota, and the one write a second that the first
+ * answer after the outage needs.
+ */
+function withoutKnownFinding(
+  { endpoints }: Cluster,
+  report: EndpointReport,
+  now: number,
+): EndpointReport {
+  const { saw, agoMs: _agoMs, ...rest } = report;
+  const run = endpoints.find(({ id }) => id === report.id)?.failures;
+  const isKnown = run !== undefined && isRecent(run, now) && now - run.since >= KNOWN_AFTER_MS;
+  return saw === "down" && isKnown ? rest : report;
 }
 
 function isPassedTrial(

@@ -202,7 +202,6 @@ describe("a call does not wait", () => {
 
   test.each([
     { circuit: { maxWaiting: 0 } },
-    { circuit: { consecutiveFailures: 3 } },
     { buffer: { windowMs: 0 } },
     { execution: { retry: RetryStrategy.none() } },
   ])("if the options ask to fail fast: %j", async (options) => {

@@ -52,6 +52,8 @@ describe.each([
   ["an empty buffer", { buffer: {} }],
   ["the defaults of buffer", { buffer: defaultsOf("buffer") }],
   ["the defaults of circuit", { circuit: defaultsOf("circuit") }],
+  ["a shorter pause of the circuit", { circuit: { cooldownMs: 500 } }],
+  ["a circuit that opens sooner", { circuit: { consecutiveFailures: 3 } }],
 ])("with %s", (_, options) => {
   test.each(Object.keys(OUTAGES))(
     "no call fails if the primary %s and is replaced 25 s later",

@@ -57,6 +57,20 @@ function optionsWith(path?: OptionPath, value?: unknown): Record<string, unknown
   return options;
 }
 
+/** Leaves out the path's group of options, if it is empty. */
+function withoutGroup(options: Record<string, unknown>, path: string): Record<string, unknown> {
+  const { [path.split(".")[0] as string]: group, ...rest } = options;
+  return JSON.stringify(group) === "{}" ? rest : options;
+}
+
+/** The first values of the options that have no default, because the client adapts them. */
+const ADAPTED: Partial<Record<OptionPath, number>> = {
+  "pool.max": 10,
+  "pool.maxConnecting": 2,
+  "pool.acquireTimeoutMs": 5_000,
+  "probe.intervalMs": 10_000,
+};
+
 /** What the settings hold for a path. */
 function resolved(path: OptionPath, options: unknown): unknown {
   const { settings, endpoints } = resolveOptions(options, EVERY_OPTION);
@@ -94,9 +108,18 @@ describe.each(ROWS)("OPTION_TABLE %s", (path, row) => {
       path.startsWith("alertRule.") || path === "hedge.minMs" || path === "logQueries.slowMs"
         ? optionsWith(path)
         : optionsWith();
-    expect(resolved(path, bare)).toBe(row.default);
+    expect(resolved(path, bare)).toBe(row.default ?? ADAPTED[path]);
     expect(problemOf(optionsWith(path, row.default))).toBeUndefined();
-    expect(resolved(path, optionsWith(path, row.default))).toBe(row.default);
+    expect(resolved(path, optionsWith(path, row.default))).toBe(row.default ?? ADAPTED[path]);
+  });
+
+  test("writing out the default changes no setting", () => {
+    const settingsOf = (options: object): string =>
+      JSON.stringify(resolveOptions(options, EVERY_OPTION).settings);
+    // `buffer`, `hedge`, `logQueries` and an alert rule have an effect by being there.
+    const isSwitch = /^(?:buffer|hedge|logQueries|alertRule|readPreference)\./.test(path);
+    const absent = isSwitch ? optionsWith(path) : withoutGroup(optionsWith(path), path);
+    expect(settingsOf(optionsWith(path, row.default))).toBe(settingsOf(absent));
   });
 
   test("both ends of its range are accepted", () => {

@@ -35,6 +35,7 @@ import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
 import { tlsMessages } from "../../../shared/postgres/protocol/failure.ts";
 import { opener } from "../../../connectors/postgres/connector/open.ts";
 import { connectorTo } from "../../../connectors/postgres/postgres.ts";
+import { toMs } from "../../../shared/query-builders/session.ts";
 
 /** The pause before a first login is repeated. Many new instances must not overload a server that is starting (our choice). */
 const LOGIN_PAUSE_MS = 1_000;
@@ -80,9 +81,10 @@ export class NewClients {
   /** The first login waits where a call would. */
   async #logInFirst(): Promise<void> {
     const client = this.#client;
-    const { runtime: { clock }, settings: { buffer, execution, maxConnectWaitMs } } = client;
+    const { runtime: { clock }, settings: { buffer, execution } } = client;
     // After `connectionTimeoutMillis` the caller has had its error.
-    const lastPauseAt = clock.now() + Math.min(buffer.windowMs - LOGIN_PAUSE_MS, maxConnectWaitMs);
+    const timeoutMs = this.#logins[0]?.timeoutMs || Infinity;
+    const lastPauseAt = clock.now() + Math.min(buffer.windowMs - LOGIN_PAUSE_MS, timeoutMs);
     for (let most = this.#mostFirstLogins(); !this.#hasLoggedIn; most = 1) {
       const attempts = this.#logins.map((login) =>
         login.attempt(execution.timeout.connectionMs, most)
@@ -213,6 +215,11 @@ export class ServerLogin {
       await this.#opened.take() ?? await plain.connect(options);
     const opensAtOnce = !mayBlockLogins(current().resolved.host);
     this.connector = { ...plain, connect, opensAtOnce };
+  }
+
+  /** The configuration's `connectionTimeoutMillis`; 0: none. */
+  get timeoutMs(): number {
+    return toMs(this.#current().config.connectionTimeoutMillis);
   }
 
   /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share up to `most` logins. */

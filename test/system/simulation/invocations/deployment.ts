@@ -92,7 +92,7 @@ export class Deployment {
     const { name, dialect, transport, transactions, hasCatalog, places } = server;
     const connect: Connector["connect"] = (options) =>
       this.#world.current.during(this.#open(server, options));
-    const address = { followAt: at, serverAddress: { hosts: [at] } };
+    const address = { followAt: at, serverAddress: { hosts: [at] }, isRemote: true };
     return { name, dialect, transport, transactions, hasCatalog, places, ...address, connect };
   }
 

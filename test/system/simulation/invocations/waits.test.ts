@@ -2,18 +2,18 @@
 
 import { describe, expect, test } from "vitest";
 import { STORES } from "./stores.ts";
-import { type Call, type Fleet, playOutage, playReplicaPause } from "./waits.ts";
+import { type Call, type Fleet, playJob, playOutage, playReplicaPause } from "./waits.ts";
 
 const MINUTE_MS = 60_000;
 /** Two windows of waiting, and the time in which a store records an outage. */
 const LONG_MS = 2 * MINUTE_MS;
 const READ = "select 1";
 
-/** Without a store, a new client knows nothing of earlier answers. */
 const FLEETS: readonly Fleet[] = STORES.flatMap((store) =>
-  (["warm", "new"] as const).filter((clients) => store !== "none" || clients === "warm")
-    .map((clients) => ({ store, clients }))
+  (["warm", "new"] as const).map((clients) => ({ store, clients }))
 );
+/** Without a store, a new client cannot know how long an outage has lasted. */
+const INFORMED = FLEETS.filter(({ store, clients }) => store !== "none" || clients === "warm");
 
 function costOf(calls: readonly Call[]): Record<"tookMs" | "logins" | "storeRequests", number> {
   expect(calls).not.toHaveLength(0);
@@ -53,10 +53,60 @@ describe.each(FLEETS)("a $clients client with the store $store", (fleet) => {
 
   test.each(
     [
+      { before: "a call gives up", everyMs: 60 * MINUTE_MS },
+      { before: "a call gives up", everyMs: 15 * MINUTE_MS },
+      { before: "a long outage", everyMs: 60 * MINUTE_MS },
+      { before: "a long outage", everyMs: 15 * MINUTE_MS },
+    ] as const,
+  )("after $before, a job every $everyMs ms waits for a database that sleeps", async (job) => {
+    const calls = await playJob({ ...fleet, ...job }, 1);
+    expect(errorsOf(calls)).toEqual([]);
+    expect(calls).toHaveLength(4);
+    expect(costOf(calls).tookMs).toBeLessThan(5_200);
+  });
+
+  test("a server that is full for 12 s fails no call", async () => {
+    const outage = { fault: "full", lastsMs: 12_000, everyMs: 900 } as const;
+    const { during, restart } = await playOutage({ ...fleet, ...outage }, 1);
+    expect(errorsOf([...during, ...restart])).toEqual([]);
+    expectAtMost(during, { tookMs: 14_100, logins: 80, storeRequests: 58 });
+  });
+
+  // The outage ends at different moments of the second in which KV takes one write.
+  test.each([12_000, 50_000, 180_700, 181_400])(
+    "a restart 4 s after an outage of %d ms fails no call",
+    async (lastsMs) => {
+      const outage = { fault: "stopped", lastsMs, everyMs: 2_000, upForMs: 4_000 } as const;
+      const { after, restart } = await playOutage({ ...fleet, ...outage }, 4);
+      expect(errorsOf([...after, ...restart])).toEqual([]);
+    },
+  );
+
+  test.each(
+    [
+      { fault: "quota", advice: /until its quota renews or is raised$/ },
+      { fault: "blocked", advice: /stop every client that has an old one$/ },
+    ] as const,
+  )("a lasting refusal ($fault) fails at once, with advice", async ({ fault, advice }) => {
+    const { during, after } = await playOutage({
+      ...fleet,
+      fault,
+      lastsMs: LONG_MS,
+      everyMs: 3_000,
+    }, 1);
+    expectAtMost(during, { tookMs: 200, logins: 3, storeRequests: 5 });
+    expectAllFail(during, advice);
+    expect(errorsOf(after)).toEqual([]);
+  });
+});
+
+describe.each(INFORMED)("a $clients client with the store $store", (fleet) => {
+  test.each(
+    [
       { name: "ten minutes", lastsMs: 10 * MINUTE_MS, everyMs: 5_000 },
       { name: "ten minutes, with reads", lastsMs: 10 * MINUTE_MS, everyMs: 5_000, text: READ },
       { name: "ten minutes, with a replica", lastsMs: 10 * MINUTE_MS, everyMs: 5_000, replicas: 1 },
-      { name: "a day", lastsMs: 1_440 * MINUTE_MS, everyMs: 20 * MINUTE_MS },
+      { name: "ten minutes, with a call a minute", lastsMs: 10 * MINUTE_MS, everyMs: MINUTE_MS },
     ],
   )("in an outage of $name, calls fail at once, until the server is back", async (outage) => {
     const { during, after, restart } = await playOutage(
@@ -78,21 +128,24 @@ describe.each(FLEETS)("a $clients client with the store $store", (fleet) => {
     expect(errorsOf([...after.slice(1), ...restart])).toEqual([]);
   });
 
-  test.each(
-    [
-      { fault: "quota", advice: /until its quota renews or is raised$/ },
-      { fault: "blocked", advice: /stop every client that has an old one$/ },
-    ] as const,
-  )("a lasting refusal ($fault) fails at once, with advice", async ({ fault, advice }) => {
-    const { during, after } = await playOutage({
-      ...fleet,
-      fault,
-      lastsMs: LONG_MS,
-      everyMs: 3_000,
-    }, 1);
-    expectAtMost(during, { tookMs: 200, logins: 3, storeRequests: 5 });
-    expectAllFail(during, advice);
-    expect(errorsOf(after)).toEqual([]);
+  test("in an outage of a day, a call every 20 minutes waits once at most", async () => {
+    const outage = {
+      fault: "stopped",
+      lastsMs: 1_440 * MINUTE_MS,
+      everyMs: 20 * MINUTE_MS,
+    } as const;
+    const { during, after, restart } = await playOutage({ ...fleet, ...outage }, 1);
+    const late = during.filter(({ at }) => at > LONG_MS);
+    // A process goes on with its health checks. Elsewhere nobody has seen the server since the last call.
+    const isChecked = fleet.clients === "warm" &&
+      ["none", "redis", "deno-kv"].includes(fleet.store);
+    expectAtMost(
+      late,
+      isChecked
+        ? { tookMs: 200, logins: 6, storeRequests: 5 }
+        : { tookMs: 29_100, logins: 45, storeRequests: 45 },
+    );
+    expect(errorsOf([...after, ...restart])).toEqual([]);
   });
 });
 

@@ -11,18 +11,19 @@ import { Invocation, World } from "./world.ts";
 const WRITE = "insert into t values (1)";
 const WARM_UP_MS = 20_000;
 
-const refusingLogins = (message: string) => (server: ScriptedConnector): void => {
+const refusingLogins = (message: string, code = "XX000") => (server: ScriptedConnector): void => {
   const report = { severity: "FATAL" };
-  server.loginRefusal = connectFailure("XX000", { origin: "server", message, report });
+  server.loginRefusal = connectFailure(code, { origin: "server", message, report });
   server.condition = "refusingLogins";
   server.cut();
 };
 
-type Fault = "stopped" | "frozen" | "quota" | "blocked";
+type Fault = "stopped" | "frozen" | "full" | "quota" | "blocked";
 
 const FAULTS: Readonly<Record<Fault, (server: ScriptedConnector) => void>> = {
   stopped: (server) => server.die(),
   frozen: (server) => server.condition = "silent",
+  full: refusingLogins("sorry, too many clients already", "53300"),
   quota: refusingLogins("Your account or project has exceeded the compute time quota."),
   blocked: refusingLogins(
     "(ECIRCUITBREAKER) too many authentication failures, new connections are temporarily blocked",
@@ -43,6 +44,8 @@ export interface Outage extends Fleet {
   readonly fault: Fault;
   readonly lastsMs: number;
   readonly everyMs: number;
+  /** The time from the outage's end to the restart. @default 90 s */
+  readonly upForMs?: number;
 }
 
 export interface Call {
@@ -60,19 +63,67 @@ export async function playOutage(
   plan: Outage,
   seed: number,
 ): Promise<Record<"during" | "after" | "restart", Call[]>> {
-  const { fault, lastsMs, everyMs } = plan;
+  const { fault, lastsMs, everyMs, upForMs = 90_000 } = plan;
   using application = new Application(plan, seed);
   const { primary } = application.deployment;
   await application.call(WARM_UP_MS, 2_000);
   FAULTS[fault](primary);
   const during = await application.call(lastsMs, everyMs);
   primary.revive();
-  const after = await application.call(90_000, 3_000);
+  const after = await application.call(upForMs, Math.min(upForMs, 3_000));
   primary.die();
   const restart = await application.call(12_000, 3_000);
   primary.revive();
   await application.pass(40_000);
   return { during, after, restart };
+}
+
+export interface Job extends Fleet {
+  readonly everyMs: number;
+  /** What happens before the runs that count: one call gives up after 2 s, or calls fail in an outage of ten minutes. */
+  readonly before: "a call gives up" | "a long outage";
+}
+
+/** Four runs of a job whose database sleeps when it is idle. */
+export async function playJob(plan: Job, seed: number): Promise<Call[]> {
+  using application = new Application(plan, seed);
+  const { primary } = application.deployment;
+  await application.call(WARM_UP_MS, 2_000);
+  if (plan.before === "a long outage") {
+    primary.die();
+    await application.call(600_000, 5_000);
+  }
+  sleepWhenIdle(application);
+  if (plan.before === "a call gives up") {
+    await application.pass(plan.everyMs);
+    application.run((db) => db.query(WRITE, [], { timeoutMs: 2_000 }).catch(() => {}));
+  }
+  await application.pass(plan.everyMs);
+  return await application.call(4 * plan.everyMs, plan.everyMs);
+}
+
+/** The primary sleeps after five minutes without a statement. A connect wakes it, and its host closes connections for 3 s. */
+function sleepWhenIdle({ world: { agenda, usage }, deployment: { primary } }: Application): void {
+  const connect = primary.connect.bind(primary);
+  let isWaking = false;
+  const watch = (statements: number): void =>
+    void agenda.after(300_000, () => {
+      if (usage.statements !== statements) return watch(usage.statements);
+      primary.die();
+      primary.condition = "hangingUp";
+    });
+  primary.connect = (options) => {
+    if (primary.condition !== "up" && !isWaking) {
+      isWaking = true;
+      agenda.after(3_000, () => {
+        isWaking = false;
+        primary.revive();
+        watch(usage.statements);
+      });
+    }
+    return connect(options);
+  };
+  if (primary.condition === "up") watch(usage.statements);
 }
 
 /** A job has queued 600 reads of 250 ms for the replica, which pauses. One client also writes five times a second. */
