@@ -48,7 +48,12 @@ export function joinRuns(
   return { since: first.since, lastAt: Math.max(first.lastAt, second.lastAt) };
 }
 
-/** Whether a store has to record the run: it has none, or its record is half-way to expiring. Each write may be billed. */
+/** The least growth of a run that is worth a write to a store (our choice: how often KV is synced in an outage). */
+const MIN_GROWTH_MS = 5_000;
+
+/** Whether a store has to record the run: it has none, or this one is longer by half, or its record is half-way to expiring. */
 export function renews(run: FailureRun, recorded: FailureRun | undefined): boolean {
-  return !recorded || run.lastAt - recorded.lastAt >= validMs(recorded) / 2;
+  if (!recorded) return true;
+  const halfMs = Math.min(recorded.lastAt - recorded.since, MAX_VALID_MS) / 2;
+  return run.lastAt - recorded.lastAt >= Math.max(MIN_GROWTH_MS, halfMs);
 }

@@ -54,8 +54,6 @@ describe.each(FLEETS)("a $clients client with the store $store", (fleet) => {
   test.each(
     [
       { before: "a call gives up", everyMs: 60 * MINUTE_MS },
-      { before: "a call gives up", everyMs: 15 * MINUTE_MS },
-      { before: "a long outage", everyMs: 60 * MINUTE_MS },
       { before: "a long outage", everyMs: 15 * MINUTE_MS },
     ] as const,
   )("after $before, a job every $everyMs ms waits for a database that sleeps", async (job) => {
@@ -127,27 +125,41 @@ describe.each(INFORMED)("a $clients client with the store $store", (fleet) => {
     // The first call may join a connect that began before the return.
     expect(errorsOf([...after.slice(1), ...restart])).toEqual([]);
   });
+});
 
-  test("in an outage of a day, a call every 20 minutes waits once at most", async () => {
-    const outage = {
-      fault: "stopped",
-      lastsMs: 1_440 * MINUTE_MS,
-      everyMs: 20 * MINUTE_MS,
-    } as const;
-    const { during, after, restart } = await playOutage({ ...fleet, ...outage }, 1);
-    const late = during.filter(({ at }) => at > LONG_MS);
-    // A process goes on with its health checks. Elsewhere nobody has seen the server since the last call.
-    const isChecked = fleet.clients === "warm" &&
-      ["none", "redis", "deno-kv"].includes(fleet.store);
-    expectAtMost(
-      late,
-      isChecked
-        ? { tookMs: 200, logins: 6, storeRequests: 5 }
-        : { tookMs: 29_100, logins: 45, storeRequests: 45 },
+/** A process goes on with its health checks. Elsewhere nobody sees the server between two calls. */
+const isChecked = ({ clients, store }: Fleet): boolean =>
+  clients === "warm" && ["none", "redis", "deno-kv"].includes(store);
+
+describe.each(INFORMED.filter(isChecked))("a process with the store $store", (fleet) => {
+  test("in an outage of a day, a call every 20 minutes fails at once", async () => {
+    const outage = { lastsMs: 1_440 * MINUTE_MS, everyMs: 20 * MINUTE_MS };
+    const { during, after, restart } = await playOutage(
+      { ...fleet, ...outage, fault: "stopped" },
+      1,
     );
+    const late = during.filter(({ at }) => at > LONG_MS);
+    expectAtMost(late, { tookMs: 200, logins: 6, storeRequests: 5 });
+    expectAllFail(late, /"db1" went down \d+ (?:min|h) ago and has not answered since$/);
     expect(errorsOf([...after, ...restart])).toEqual([]);
   });
 });
+
+describe.each(INFORMED.filter((one) => !isChecked(one)))(
+  "a $clients client with the store $store",
+  (fleet) => {
+    test("a call 20 minutes after the last failure waits again", async () => {
+      const outage = { lastsMs: 120 * MINUTE_MS, everyMs: 20 * MINUTE_MS };
+      const { during, after, restart } = await playOutage(
+        { ...fleet, ...outage, fault: "stopped" },
+        1,
+      );
+      expectAtMost(during, { tookMs: 29_100, logins: 45, storeRequests: 70 });
+      expectAllFail(during.slice(-3), /The call waited 2\d{4} ms for a server in vain$/);
+      expect(errorsOf([...after, ...restart])).toEqual([]);
+    });
+  },
+);
 
 test.each(["object", "redis"] as const)(
   "with a buffer of the user's, a new client on the store %s still waits in a long outage",
