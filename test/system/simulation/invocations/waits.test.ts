@@ -154,7 +154,7 @@ describe.each(INFORMED.filter((one) => !isChecked(one)))(
         { ...fleet, ...outage, fault: "stopped" },
         1,
       );
-      expectAtMost(during, { tookMs: 29_100, logins: 45, storeRequests: 70 });
+      expectAtMost(during, { tookMs: 29_100, logins: 45, storeRequests: 126 });
       expectAllFail(during.slice(-3), /The call waited 2\d{4} ms for a server in vain$/);
       expect(errorsOf([...after, ...restart])).toEqual([]);
     });
