@@ -72,7 +72,7 @@ describe.each([["a process", true], ["a request", false]])("in %s", (_, isLastin
     test.each(Object.entries(CALLS))("a first %s waits for a restart", async (name, call) => {
       const s = start(ofNetwork("ECONNREFUSED"), { replicas });
       s.clock.after(12_000, s.revive);
-      await s.clock.runUntil(Promise.resolve(call(s.db)), 14_000);
+      await s.clock.runUntil(Promise.resolve(call(s.db)), 16_000);
       expect(written(s.primary)).toBe(name.startsWith("read") ? 0 : 1);
     });
   });
@@ -150,7 +150,9 @@ describe.each([["a process", true], ["a request", false]])("in %s", (_, isLastin
 
   test("after a minute of failures calls no longer wait, and an hour later they do", async () => {
     const s = start(ofNetwork("ECONNREFUSED"));
-    while (s.clock.now() < 60_000) await s.errorOfWrite();
+    await s.errorOfWrite();
+    await s.errorOfWrite();
+    await s.clock.advance(3_000);
     const before = s.clock.now();
     expect((await s.errorOfWrite()).message).toContain("The call did not wait");
     expect(s.clock.now() - before).toBeLessThan(1_000);

@@ -6,7 +6,7 @@
 import process from "node:process";
 import { connect as connectNeon } from "../../../adapters/connectors/neon/mod.ts";
 import { connect as connectPostgres } from "../../../adapters/connectors/postgres/mod.ts";
-import { connect as connectPostgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { neon, neonConfig } from "../../../adapters/integrations/compat/neon/mod.ts";
 import * as serverless from "../../../adapters/integrations/compat/neon-serverless/mod.ts";
 import postgres from "../../../adapters/integrations/compat/postgres/mod.ts";
@@ -38,7 +38,7 @@ for (const config of new Set([neonConfig, serverless.neonConfig])) {
 
 const ENTRIES: Record<string, (text: string) => PromiseLike<unknown>> = {
   "postgres": (text) => connectPostgres(url).query(text),
-  "postgres-js": (text) => connectPostgresJs(url).query(text),
+  "postgres-js": (text) => connectPostgres(postgresJs(url)).query(text),
   "compat/postgres": (text) => postgres(url).unsafe(text),
   "pg Pool": (text) => new pg.Pool({ connectionString: url }).query(text),
   "pg Client": async (text) => {

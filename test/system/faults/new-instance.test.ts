@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connect as connectPlanetscale } from "../../../adapters/connectors/planetscale/mod.ts";
-import { connect as connectRemote } from "../../../adapters/connectors/remote/mod.ts";
+import { remote } from "../../../adapters/connectors/remote/mod.ts";
 import { type Double, startDouble } from "../../adapters/connectors/neon/double.ts";
 import {
   type Cluster,
@@ -16,6 +16,7 @@ import {
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
+import { createHoldfast } from "../../../mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -53,7 +54,7 @@ async function run(
   [command = "", ...flags]: readonly string[],
   address: readonly (string | number)[],
   whenAllWait: () => Promise<unknown>,
-): Promise<{ entries: string[]; errors: Record<string, string> }> {
+): Promise<{ entries: string[]; errors: Record<string, string>; waiting: number }> {
   const args = [...flags, PROGRAM, ORDINARY, ...address.map(String)];
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] });
   const exited = once(child, "exit");
@@ -69,16 +70,21 @@ async function run(
   }
   expect(await exited).toEqual([0, null]);
   expect(entries).not.toEqual([]);
-  return { entries, errors };
+  return { entries, errors, waiting };
 }
 
 /** Each entry's error, where none may wait. */
 async function errorsAt(runtime: readonly string[], host: string): Promise<string[]> {
   const port = await freePort();
-  const { entries, errors } = await run(runtime, [host, port, port], () => Promise.resolve());
+  const { entries, errors, waiting } = await run(
+    runtime,
+    [host, port, port],
+    () => Promise.resolve(),
+  );
   expect(Object.keys(errors).toSorted()).toEqual(entries.toSorted());
-  expect(Object.entries(errors).filter(([, error]) => /call waited|did not come/.test(error)))
+  expect(Object.entries(errors).filter(([, error]) => error.includes("The call waited")))
     .toEqual([]);
+  expect(waiting).toBe(0);
   return Object.values(errors);
 }
 
@@ -129,7 +135,13 @@ test.each([
   ["PlanetScale", (fetch: never) => connectPlanetscale({ url: "mysql://a:b@db.example/c", fetch })],
   [
     "remote",
-    (fetch: never) => connectRemote({ url: "https://db.example", token: "secret", fetch }),
+    (fetch: never) =>
+      createHoldfast({
+        endpoints: [{
+          id: "api",
+          connector: remote({ url: "https://db.example", token: "secret", fetch }),
+        }],
+      }),
   ],
 ])("a new client of %s waits after a refused connect", async (_, connect) => {
   const nowhere = `http://127.0.0.1:${await freePort()}`;
