@@ -5,7 +5,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { startCluster, startProxy } from "../../test/support/cluster/mod.ts";
+import { remoteUrl, startCluster, startProxy } from "../../test/support/cluster/mod.ts";
 import { Arrivals, type ReadRecord } from "../arrivals.ts";
 import { interleaveEach, type Samples } from "../rounds.ts";
 import { deploy, request, SCHEMA, WORKERS } from "./workers.ts";
@@ -64,7 +64,10 @@ async function restart(setup: Setup, { upMs, downMs }: RestartEffort): Promise<R
   const { primary } = cluster;
   await primary.migrate(SCHEMA);
   await using proxy = setup.hasProxy ? await startProxy(primary.port) : undefined;
-  await using workerd = await deploy(setup.worker, proxy?.via(primary.url()) ?? primary.url());
+  await using workerd = await deploy(
+    setup.worker,
+    remoteUrl(proxy?.via(primary.url()) ?? primary.url()),
+  );
   // A Worker that fails with a healthy server is not measured.
   await request(workerd);
   const acknowledged: number[] = [];

@@ -68,7 +68,6 @@ export const WORKERS: Readonly<Record<string, string>> = {
   "holdfast, Durable Object": readmeWorker(OBJECT),
   "holdfast, KV": readmeWorker("store: workersKv(env.KV)"),
   "holdfast, no store": readmeWorker(""),
-  "holdfast, no store, `buffer: {}`": readmeWorker("buffer: {}"),
   "`pg`": driverWorker("pg", PG),
   "postgres.js 4": driverWorker("postgres-4", POSTGRES_JS),
   // With several hosts, version 3 also retries a refused connection.

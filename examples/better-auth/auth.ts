@@ -13,7 +13,6 @@ const urls = (process.env["DATABASE_URLS"] ?? "").split(/\s+/).filter((url) => u
 
 export const db = connect(urls, {
   readPreference: "secondaryPreferred",
-  buffer: {}, // calls wait for a restart, also in a new instance
 });
 
 export const auth = betterAuth({

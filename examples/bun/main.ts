@@ -22,7 +22,7 @@ const redis = REDIS_URL === undefined ? undefined : new RedisClient(REDIS_URL);
 const store = redis && redisStore({ client: viaBun(redis), key: "orders" });
 const db = connect(urls, {
   readPreference: "secondaryPreferred",
-  ...(store ? { store } : { buffer: {} }), // calls wait for a restart, also in a new instance
+  ...(store && { store }),
 });
 
 // Bun reads the PORT environment variable itself.

@@ -18,7 +18,7 @@ if (urls.length === 0 || token === "") {
 
 const db = connect(urls, {
   readPreference: "secondaryPreferred",
-  store: denoKvStore(), // calls wait for a restart, also in a new instance
+  store: denoKvStore(),
 });
 
 // The port matters only locally: Deno Deploy assigns its own.

@@ -10,7 +10,6 @@ export const db = connect((process.env.DATABASE_URLS ?? "").trim().split(/\s+/),
   readPreference: "secondaryPreferred",
   pool: { max: 3 },
   deferUrlCheck: true, // `next build` loads this module, perhaps without the variable
-  buffer: {}, // calls wait for a restart, also in a new instance
 });
 // On Vercel the connections are closed before the instance is suspended. Elsewhere this does nothing.
 attachDatabasePool(db);

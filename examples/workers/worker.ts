@@ -59,7 +59,7 @@ const store = durableObject(env.HOLDFAST, {
 });
 const db = connect(connectors(), {
   readPreference: env.READ_PREFERENCE ?? "secondaryPreferred",
-  store, // calls wait for a restart, also in a new isolate
+  store,
 });
 
 const Coordinator: CoordinatorClass<object, DurableObject> = coordinator(db, DurableObject);

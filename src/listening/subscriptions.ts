@@ -25,7 +25,7 @@ import { emitFailed } from "../health/record-attempt.ts";
 const RECONNECTS = { firstMs: 50, maxMs: 5_000 };
 /** How often the connection is compared with the topology: not every change is an event here (our choice). */
 const CHECK_MS = 1_000;
-/** A client that has never seen a primary has probably a wrong address: `listen()` fails after so many attempts. */
+/** Where no server is expected, `listen()` fails after so many attempts. */
 const MAX_FIRST_ATTEMPTS = 3;
 /** The most channels in one message (our choice). */
 const MAX_BATCH = 500;
@@ -214,15 +214,22 @@ export class Subscriptions implements SubscriptionSet {
 
   /** A subscriber that has listened is told and stays. A `listen()` under way rejects if waiting is of no use. */
   #fail(subscribers: readonly Subscriber[], error: HoldfastError): void {
-    const { topology, endpoints } = this.#scope.client;
     const isFinal = isLasting(error) ||
-      !topology.lastPrimary && this.#failures >= MAX_FIRST_ATTEMPTS &&
-        !this.#foundWaking && ![...endpoints.values()].some(isWaking);
+      (this.#failures >= MAX_FIRST_ATTEMPTS && !this.#isServerExpected);
     for (const one of subscribers) {
       if (one.state !== "starting") one.interrupt(error);
       else if (isFinal) void this.remove(one, error);
     }
     emitFailed(this.#scope.client, error, 1);
+  }
+
+  /** Whether the failures look like an outage, and not like a wrong address. */
+  get #isServerExpected(): boolean {
+    const { topology, endpoints, settings: { buffer } } = this.#scope.client;
+    return topology.lastPrimary !== undefined || this.#foundWaking ||
+      [...endpoints.values()].some((one) =>
+        isWaking(one) || (buffer.waitsForRecovery && one.hasSeemedToRestart)
+      );
   }
 
   async #pause(delayMs: number): Promise<void> {

@@ -24,7 +24,7 @@ if (!env.DASHBOARD_TOKEN_HASH) {
 
 const db = connect([env.DATABASE_URL, env.REPLICA_URL].filter(Boolean), {
   readPreference: "secondaryPreferred",
-  store: durableObject(env.HOLDFAST), // calls wait for a restart, also in a new isolate
+  store: durableObject(env.HOLDFAST),
 });
 const orm = drizzle(db);
 

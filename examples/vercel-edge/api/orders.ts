@@ -25,7 +25,7 @@ const redis = url && UPSTASH_REDIS_REST_TOKEN &&
 const store = redis && redisStore({ client: viaUpstash(redis), key: "orders" });
 const db = connect(DATABASE_REPLICA_URL ? [DATABASE_URL, DATABASE_REPLICA_URL] : DATABASE_URL, {
   readPreference: "secondaryPreferred",
-  ...(store ? { store } : { buffer: {} }), // calls wait for a restart, also in a new instance
+  ...(store && { store }),
 });
 
 /**

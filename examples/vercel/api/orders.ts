@@ -20,7 +20,6 @@ if (urls.length === 0 || token === "") {
 const db = connect(urls, {
   readPreference: "secondaryPreferred",
   pool: { max: 3 },
-  buffer: {}, // calls wait for a restart, also in a new instance
 });
 // Closes the client's connections before Vercel suspends the instance.
 attachDatabasePool(db);

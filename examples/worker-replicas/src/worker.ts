@@ -5,7 +5,7 @@ import { connect } from "holdfast/postgres";
 
 const db = connect([env.DATABASE_URL, env.REPLICA_URL].filter(Boolean), {
   readPreference: "secondaryPreferred",
-  store: durableObject(env.HOLDFAST), // calls wait for a restart, also in a new isolate
+  store: durableObject(env.HOLDFAST),
 });
 export class HoldfastCoordinator extends coordinator(db, DurableObject) {}
 

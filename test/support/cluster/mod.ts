@@ -29,6 +29,7 @@ export {
   startPooler,
   whyNoPooler,
 } from "./pooler.ts";
+export { REMOTE_HOST, remoteUrl } from "./remote-host.ts";
 export { failoverGrants, ORDINARY } from "./roles.ts";
 export { type StopMode } from "./server.ts";
 export { conninfo, replaceIn, type Settings } from "./settings.ts";

@@ -11,6 +11,7 @@ import { type Double, startDouble } from "../../adapters/connectors/neon/double.
 import {
   type Cluster,
   ORDINARY,
+  REMOTE_HOST,
   startCluster,
   startProxy,
   whyNoCluster,
@@ -21,8 +22,6 @@ import { createHoldfast } from "../../../mod.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** Leads to this machine in every runtime, and is not named as loopback. */
-const REMOTE = "0.0.0.0";
 /** Reserved, so it never resolves (RFC 6761). */
 const MISSPELT = "db.invalid";
 
@@ -110,7 +109,7 @@ describe.skipIf(missing)("a new instance", { timeout: 90_000 }, () => {
       const both = (kind: "refuse" | "pass") =>
         Promise.all([direct, overHttp].map((proxy) => proxy.behave({ kind })));
       await both("refuse");
-      const address = [REMOTE, direct.port, overHttp.port];
+      const address = [REMOTE_HOST, direct.port, overHttp.port];
       const { entries, errors } = await run(runtime, address, () => both("pass"));
       expect(errors).toEqual({});
       const rows = await cluster.primary.query("select entry from writes");
@@ -125,7 +124,7 @@ describe.skipIf(missing)("a new instance", { timeout: 90_000 }, () => {
   test.each(Object.entries(WITHOUT_NETWORK))(
     "on %s without the permission for the network names the flag",
     async (_, runtime) => {
-      const errors = await errorsAt(runtime, REMOTE);
+      const errors = await errorsAt(runtime, REMOTE_HOST);
       expect(errors.filter((error) => !error.includes("--allow-net"))).toEqual([]);
     },
   );

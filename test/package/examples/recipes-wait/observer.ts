@@ -11,26 +11,15 @@ export interface Observation {
   readonly hasTried: boolean;
   /** How many calls wait now. */
   readonly waiting: number;
-  /** Whether any call has waited, however its wait ended. */
-  readonly hasWaited: boolean;
   /** The error codes of the calls that have failed. */
   readonly errors: readonly string[];
-  /** Whether the client's store has recorded an answer of the server. */
-  readonly isRecorded: boolean;
 }
 
 /** A script that runs before the recipe. `observe()` returns an `Observation` as JSON. */
 export const OBSERVER = `{
   const clients = [], errors = [];
-  let hasFailedProbe = false, snapshot, readSnapshot;
+  let hasFailedProbe = false;
   globalThis.observed = (connect) => (servers, options) => {
-    const { store } = options;
-    // A Durable Object can be asked for its state. The other stores return it only from a sync.
-    if (store?.snapshot) readSnapshot = store.snapshot;
-    else if (store) {
-      const sync = store.sync.bind(store);
-      store.sync = async (...args) => snapshot = await sync(...args);
-    }
     const db = connect(servers, options);
     clients.push(db);
     db.on("probe", ({ ok }) => void (hasFailedProbe ||= !ok));
@@ -40,16 +29,13 @@ export const OBSERVER = `{
     });
     return db;
   };
-  globalThis.readStore = async () => void (snapshot = await readSnapshot?.());
   globalThis.closeClients = () => Promise.all(clients.map((db) => db.close()));
   globalThis.observe = () => {
     const stats = clients.map((db) => db.stats());
     return JSON.stringify({
       hasTried: hasFailedProbe || stats.some(({ endpoints }) => endpoints[0].failed > 0),
       waiting: stats.reduce((sum, { buffer }) => sum + buffer.waiting, 0),
-      hasWaited: stats.some(({ buffer }) => buffer.waiting + buffer.admitted + buffer.expired > 0),
       errors,
-      isRecorded: (snapshot?.endpoints[0]?.answeredAgoMs ?? snapshot?.endpoints[0]?.role) !== undefined,
     });
   };
 }`;
@@ -66,9 +52,7 @@ setInterval(onFailedCall, 20).unref();`;
 /** The last observation in the output of a process. */
 export function observationIn(output: string): Observation {
   const [, last] = [...output.matchAll(/^observed (.*)\n/gm)].at(-1) ?? [];
-  return last === undefined
-    ? { hasTried: false, waiting: 0, hasWaited: false, errors: [], isRecorded: false }
-    : JSON.parse(last);
+  return last === undefined ? { hasTried: false, waiting: 0, errors: [] } : JSON.parse(last);
 }
 
 /** Replaces a piece of a recipe, and throws if the recipe no longer has it. */
@@ -78,7 +62,7 @@ export function edit(text: string, old: string | RegExp, replacement: string): s
   return edited;
 }
 
-/** Shows the client of this file to the observer. Its arguments stay as they are. */
+/** Shows the client of this file, if it has one, to the observer. Its arguments stay as they are. */
 export function withObserver(text: string): string {
-  return edit(text, "const db = connect(", "const db = observed(connect)(");
+  return text.replace("const db = connect(", "const db = observed(connect)(");
 }

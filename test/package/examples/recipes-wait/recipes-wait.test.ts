@@ -28,8 +28,6 @@ for (const reason of new Set([missing, ...RECIPES.map((recipe) => recipe.missing
   if (reason) console.error(reason);
 }
 
-/** The line that makes a recipe wait. */
-const LINE = /^ +\S.*, \/\/ calls wait for a restart, also in a new (?:instance|isolate)\n/gm;
 const OK = "ok";
 
 test("every folder of examples/ but the demo is among the recipes", () => {
@@ -39,10 +37,8 @@ test("every folder of examples/ but the demo is among the recipes", () => {
   );
 });
 
-test.for(RECIPES)("$name says in one comment by which line it waits", ({ files }) => {
-  const code = Object.values(files).join("\n");
-  expect(code.match(LINE)).toHaveLength(1);
-  expect(code.match(/wait for a restart/g)).toHaveLength(1);
+test.for(RECIPES)("$name has no option for the wait", ({ files }) => {
+  expect(Object.values(files).join("\n")).not.toMatch(/\bbuffer:/);
 });
 
 // A restart in this file is over before Bun's default of 10 s.
@@ -110,20 +106,16 @@ describe.skipIf(missing)(`a new instance ${missing ?? ""}`, { timeout: 600_000 }
 
   afterAll(() => sharedResources.disposeAsync());
 
-  /** Deploys the recipe, lets an earlier instance use its store, stops the server, and starts a new instance. */
+  /** Deploys the recipe, stops the server, and starts a new instance. */
   async function startInOutage(
     recipe: Recipe,
     resources: AsyncDisposableStack,
-    { hasLine }: { readonly hasLine: boolean },
   ): Promise<Outage> {
     const server = cluster.primary;
     if (!server.running) await server.start();
     await server.migrate(`drop schema public cascade; create schema public; ${recipe.schema}`);
     const files = Object.fromEntries(
-      Object.entries(recipe.files).map(([path, text]) => {
-        if (text.search(LINE) === -1) return [path, text];
-        return [path, withObserver(hasLine ? text : text.replace(LINE, ""))];
-      }),
+      Object.entries(recipe.files).map(([path, text]) => [path, withObserver(text)]),
     );
     const folder = mkdtempSync(join(project.folder, "recipe-"));
     const proxies: TcpProxy[] = [];
@@ -135,15 +127,6 @@ describe.skipIf(missing)(`a new instance ${missing ?? ""}`, { timeout: 600_000 }
       sharedResources,
       proxies,
     });
-    if (recipe.hasStore) {
-      await using earlier = await start();
-      // An instance reports after its response. If a busy store misses that report, the next request sends another.
-      await until(async () => {
-        const outcome = await send(earlier, recipe.read);
-        if (outcome !== OK) throw new GaveUp(`The earlier instance failed: ${outcome}`);
-        return !hasLine || (await earlier.observe()).isRecorded;
-      }, { what: "the store to record the server's answer", timeoutMs: HANG_MS, everyMs: 200 });
-    }
     await server.stop();
     for (const proxy of proxies) await proxy.behave({ kind: "refuse" });
     return {
@@ -162,7 +145,7 @@ describe.skipIf(missing)(`a new instance ${missing ?? ""}`, { timeout: 600_000 }
     describe.skipIf(recipe.missing)(`of ${name} ${recipe.missing ?? ""}`, () => {
       test(`waits for a restart${write ? ", and writes once" : ""}`, async () => {
         await using resources = new AsyncDisposableStack();
-        const { instance, end } = await startInOutage(recipe, resources, { hasLine: true });
+        const { instance, end } = await startInOutage(recipe, resources);
         const requests: Promise<void>[] = [];
         const outcomes: string[] = [];
         // The read comes first, so that it waits by itself and not because a write does.
@@ -177,14 +160,6 @@ describe.skipIf(missing)(`a new instance ${missing ?? ""}`, { timeout: 600_000 }
         await Promise.all(requests);
         expect(outcomes).toEqual(calls.map(() => OK));
         if (write) expect(await cluster.primary.query(`table ${write.table}`)).toHaveLength(1);
-      });
-
-      test("fails without that line", async () => {
-        await using resources = new AsyncDisposableStack();
-        const { instance } = await startInOutage(recipe, resources, { hasLine: false });
-        for (const call of calls) expect(await send(instance, call)).not.toBe(OK);
-        const seen = await observeUntil(instance, "an error", ({ errors }) => errors.length > 0);
-        expect(seen).toMatchObject({ hasTried: true, hasWaited: false });
       });
     });
   }

@@ -33,8 +33,6 @@ export interface Recipe {
   readonly read: Call;
   /** A request that adds one row to `table`. Only a script has none. */
   readonly write?: { readonly call: Call; readonly table: string };
-  /** Its calls wait because a store has seen the server, so an earlier instance has to use that store. */
-  readonly hasStore?: boolean;
   /** It queries before it listens, so that query waits, and the requests come after it. */
   readonly queriesAtStart?: boolean;
   /** Why it cannot run here. */
@@ -141,7 +139,6 @@ const OF_MANUAL: readonly Recipe[] = [{
   name: "README.md: the Worker",
   files: filesIn("README.md", "src/worker.ts"),
   runtime: asWorker("src/worker.ts", { classes: COORDINATOR }),
-  hasStore: true,
   ...VISITS,
 }, {
   name: "docs/workers.md: the first recipe",
@@ -159,7 +156,6 @@ const OF_MANUAL: readonly Recipe[] = [{
     ),
   },
   runtime: asWorker("src/worker.ts", { classes: COORDINATOR, hyperdrive: "PRIMARY" }),
-  hasStore: true,
   ...application(
     blocksIn("docs/workers.md").find(({ text }) => text.startsWith("-- schema.sql"))?.text ?? "",
     "notes",
@@ -283,18 +279,15 @@ const OF_EXAMPLES: readonly Recipe[] = [
   example("bun", { runtime: asServer("bun bun/main.ts"), ...ORDERS }, "without Redis"),
   example("bun", {
     runtime: asServer("bun bun/main.ts", { hasRedis: true }),
-    hasStore: true,
     missing: whyNoRedis(),
     ...ORDERS,
   }, "with Redis"),
   example("deno", {
     runtime: asServer(`${DENO} --unstable-kv deno/main.ts`),
-    hasStore: true,
     ...ORDERS,
   }),
   example("hono-drizzle", {
     runtime: asWorker("hono-drizzle/src/worker.ts", { classes: COORDINATOR }),
-    hasStore: true,
     ...application(textOf("examples/hono-drizzle/schema.sql"), "notes", "/notes"),
   }),
   example("next", {
@@ -314,23 +307,19 @@ const OF_EXAMPLES: readonly Recipe[] = [
   example("vercel-edge", { runtime: asEdgeRoute(EDGE_EXAMPLE), ...ORDERS }, "without Upstash"),
   example("vercel-edge", {
     runtime: asEdgeRoute(EDGE_EXAMPLE, { hasUpstash: true }),
-    hasStore: true,
     missing: whyNoRedis(),
     ...ORDERS,
   }, "with Upstash"),
   example("worker-replicas", {
     runtime: asWorker("worker-replicas/src/worker.ts", { classes: COORDINATOR }),
-    hasStore: true,
     ...VISITS,
   }),
   example("workers", {
     runtime: asWorker("workers/worker.ts", { classes: { ...COORDINATOR, POOL: "HoldfastPool" } }),
-    hasStore: true,
     ...ORDERS,
   }, "with pool objects"),
   example("workers", {
     runtime: asWorker("workers/worker.ts", { classes: COORDINATOR }),
-    hasStore: true,
     ...ORDERS,
   }, "without pool objects"),
 ];

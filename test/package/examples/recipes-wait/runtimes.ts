@@ -16,7 +16,12 @@ import { hashToken, newToken } from "../../../../adapters/apps/http/mod.ts";
 import { startDouble } from "../../../adapters/connectors/neon/double.ts";
 import { startRedis } from "../../../adapters/stores/redis/redis-server.ts";
 import { startUpstash } from "../../../adapters/stores/redis/upstash-server.ts";
-import { type ClusterNode, startProxy, type TcpProxy } from "../../../support/cluster/mod.ts";
+import {
+  type ClusterNode,
+  remoteUrl,
+  startProxy,
+  type TcpProxy,
+} from "../../../support/cluster/mod.ts";
 import { freePort } from "../../../support/cluster/place.ts";
 import { GaveUp, until } from "../../../support/cluster/wait.ts";
 import { bundleForEdge, startEdge } from "../../../support/edge-runtime.ts";
@@ -52,7 +57,7 @@ export interface Deployment {
   readonly proxies: TcpProxy[];
 }
 
-/** Deploys the files, and returns a function that starts an instance. All instances share their store. */
+/** Deploys the files, and returns a function that starts an instance. */
 export type Runtime = (deployment: Deployment) => Promise<() => Promise<Instance>>;
 
 /** Only catches a hang: on a busy machine a runtime may take long to start. */
@@ -137,7 +142,7 @@ export function asServer(command: string, options: ServerOptions = {}): Runtime 
       const { code, stderr } = await shell(build, folder).ended;
       if (code !== 0) throw new Error(`${build}: ${stderr}`);
     }
-    const env = { ...variablesOf(server.url()), ...options.env };
+    const env = { ...variablesOf(remoteUrl(server.url())), ...options.env };
     if (hasRedis) env["REDIS_URL"] = resources.adopt(await startRedis(), ({ stop }) => stop()).url;
     return () => startServer(observed, folder, env);
   };
@@ -148,7 +153,11 @@ export function asScript(file: string): Runtime {
   return ({ files, folder, server }) => {
     write(folder, { ...files, "observer.mjs": PRINTING_OBSERVER });
     return Promise.resolve(() => {
-      const script = shell(`exec ${NODE} ${file} 2>&1`, folder, variablesOf(server.url()));
+      const script = shell(
+        `exec ${NODE} ${file} 2>&1`,
+        folder,
+        variablesOf(remoteUrl(server.url())),
+      );
       return Promise.resolve({
         async fetch() {
           const { code, stdout } = await script.ended;
@@ -178,7 +187,6 @@ export function asWorker(main: string, { classes = {}, hyperdrive }: WorkerBindi
     export default {
       async fetch(request, env, ctx) {
         if (!request.url.endsWith("/observe")) return await worker.fetch(request, env, ctx);
-        await readStore();
         return new Response(observe());
       },
     };`;
@@ -189,22 +197,18 @@ export function asWorker(main: string, { classes = {}, hyperdrive }: WorkerBindi
     const workerd = resources.use(
       await startWorkerd({
         entry: { text },
-        isolates: exported.length > 0 ? 2 : 1,
         objects: Object.keys(classes),
         kv: ["HOLDFAST_KV"],
-        bindings: variablesOf(server.url()),
+        bindings: variablesOf(remoteUrl(server.url())),
         hyperdrives: hyperdrive === undefined ? {} : { [hyperdrive]: server.url() },
       }),
     );
-    let started = 0;
-    return () => {
-      const isolate = started++;
-      return Promise.resolve({
-        fetch: (path, init) => workerd.fetch(path, { ...init, isolate }),
-        observe: async () => await (await workerd.fetch("/observe", { isolate })).json(),
+    return () =>
+      Promise.resolve({
+        fetch: (path, init) => workerd.fetch(path, init),
+        observe: async () => await (await workerd.fetch("/observe")).json(),
         [Symbol.asyncDispose]: () => Promise.resolve(),
       });
-    };
   };
 }
 
@@ -270,7 +274,7 @@ export const asNextExample: Runtime = async ({ files, server, sharedResources })
   const [action] = Object.keys(JSON.parse(readFileSync(manifest, "utf8")).node);
   const command = `${NODE} node_modules/next/dist/bin/next start -H 127.0.0.1`;
   return async () => {
-    const instance = await startServer(command, app.folder, variablesOf(server.url()));
+    const instance = await startServer(command, app.folder, variablesOf(remoteUrl(server.url())));
     return {
       ...instance,
       fetch(path, init) {
