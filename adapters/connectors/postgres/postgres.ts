@@ -120,7 +120,8 @@ export function connectorTo(
     problems,
     scalesToZero: target.scalesToZero,
     serverAddress: serverAddressOf(target),
-    isRemote: [target.address, ...target.others].some(({ host }) => !isLoopback(host)),
+    isRemote: target.hyperdrive !== undefined ||
+      [target.address, ...target.others].some(({ host }) => !isLoopback(host)),
     ...(followAt === undefined ? {} : { followAt }),
     ...(direct ? { direct } : {}),
     // The new connector starts without pending cancels, lag measurements or cached types. Only the pauses after refused logins are kept.

@@ -38,6 +38,11 @@ for (const config of new Set([neonConfig, serverless.neonConfig])) {
 
 const ENTRIES: Record<string, (text: string) => PromiseLike<unknown>> = {
   "postgres": (text) => connectPostgres(url).query(text),
+  "listen": async (text) => {
+    const db = connectPostgres(url);
+    await db.listen("news", () => {});
+    await db.query(text);
+  },
   "postgres-js": (text) => connectPostgres(postgresJs(url)).query(text),
   "compat/postgres": (text) => postgres(url).unsafe(text),
   "pg Pool": (text) => new pg.Pool({ connectionString: url }).query(text),

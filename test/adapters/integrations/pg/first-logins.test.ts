@@ -6,8 +6,16 @@ import { OpenedConnections } from "../../../../adapters/integrations/pg/config/o
 import type { Connection } from "../../../../src/ports/connector.ts";
 import { failure } from "../../../support/stage/mod.ts";
 import { mayBlockLogins } from "../../../../adapters/shared/postgres/connecting/supavisor.ts";
-import { startProxy, type TcpProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
+import {
+  ORDINARY,
+  remoteUrl,
+  startProxy,
+  type TcpProxy,
+  until,
+  whyNoCluster,
+} from "../../../support/cluster/mod.ts";
 import { TestServer } from "../compat/postgres-server.ts";
+import { memoryStore } from "../../../../adapters/stores/memory/mod.ts";
 
 describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
   const server = new TestServer(0);
@@ -44,10 +52,44 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
   describe("while the server is down", () => {
     const PATIENT = { holdfast: { buffer: { windowMs: 300_000 } } };
 
-    test("fail at once without a buffer option, as with pg", async () => {
+    test("fail at once on loopback, as with pg", async () => {
       const { pool, proxy } = await start();
       await proxy.behave({ kind: "refuse" });
       expect(failed(await burst(pool, 2))).toEqual(["ECONNREFUSED", "ECONNREFUSED"]);
+    });
+
+    test("are repeated for another machine, without an option", async () => {
+      const { proxy } = await start();
+      const pool = new Pool({ connectionString: remoteUrl(proxy.via(server.url)), max: 5 });
+      onTestFinished(() => pool.end());
+      await proxy.behave({ kind: "acceptThenClose" });
+      const all = burst(pool, 20);
+      await until(() => proxy.accepted > 5, { what: "a repeated login" });
+      await proxy.behave({ kind: "pass" });
+      expect(failed(await all)).toEqual([]);
+      expect(pool.holdfast.stats().endpoints[0]).toMatchObject({
+        health: "alive",
+        circuit: "closed",
+      });
+    });
+
+    test("are not repeated in an outage that the store knows as long", async () => {
+      const { proxy } = await start();
+      let skippedMs = 0;
+      const store = memoryStore({ clock: { now: () => Date.now() + skippedMs } });
+      const connectionString = remoteUrl(proxy.via(server.url));
+      await proxy.behave({ kind: "acceptThenClose" });
+      for (; skippedMs < 100_000; skippedMs += 20_000) {
+        const earlier = new Pool({
+          connectionString,
+          holdfast: { store, buffer: { windowMs: 1_100 } },
+        });
+        await burst(earlier, 1).finally(() => earlier.end());
+      }
+      const [before, pool] = [proxy.accepted, new Pool({ connectionString, holdfast: { store } })];
+      onTestFinished(() => pool.end());
+      expect(failed(await burst(pool, 1))).toHaveLength(1);
+      expect(proxy.accepted - before).toBe(1);
     });
 
     test("are repeated with a buffer option", async () => {
@@ -80,6 +122,18 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
       holdfast: { buffer: { windowMs: 300_000 } },
     });
     expect(failed(await burst(pool, 1))).toEqual(["28P01"]);
+  });
+
+  test("wait at a server that is full, without an option", async () => {
+    const limit = (count: number) =>
+      server.cluster.primary.query(`alter role ${ORDINARY} connection limit ${count}`);
+    onTestFinished(async () => void await limit(-1));
+    await limit(0);
+    const { pool, proxy } = await start({ max: 1 });
+    const all = burst(pool, 5);
+    await until(() => proxy.accepted > 1, { what: "a repeated login" });
+    await limit(-1);
+    expect(failed(await all)).toEqual([]);
   });
 
   test("send the role query once", async () => {

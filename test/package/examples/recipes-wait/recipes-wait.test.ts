@@ -17,11 +17,10 @@ import {
   writeOwned,
 } from "../../../support/cluster/mod.ts";
 import { GaveUp, until } from "../../../support/cluster/wait.ts";
-import { CERTIFICATE, KEY } from "../../../system/workerd/certificate.ts";
 import { installPacked, type PackedProject } from "../../packed.ts";
 import { type Observation, withObserver } from "./observer.ts";
 import { type Call, PACKAGES, type Recipe, RECIPES } from "./recipes.ts";
-import { HANG_MS, type Instance } from "./runtimes.ts";
+import { CERTIFICATE, HANG_MS, type Instance } from "./runtimes.ts";
 
 const missing = whyNoCluster();
 for (const reason of new Set([missing, ...RECIPES.map((recipe) => recipe.missing)])) {
@@ -98,8 +97,8 @@ describe.skipIf(missing)(`a new instance ${missing ?? ""}`, { timeout: 600_000 }
     });
     sharedResources.use(cluster);
     // The recipe for Supabase requires TLS.
-    writeOwned(join(cluster.primary.data, "server.crt"), CERTIFICATE);
-    writeOwned(join(cluster.primary.data, "server.key"), KEY);
+    writeOwned(join(cluster.primary.data, "server.crt"), CERTIFICATE.cert);
+    writeOwned(join(cluster.primary.data, "server.key"), CERTIFICATE.key);
     await cluster.primary.query("alter system set ssl = on");
     await cluster.primary.query("select pg_reload_conf()");
   }, 600_000);

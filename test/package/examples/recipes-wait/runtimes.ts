@@ -6,7 +6,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -26,12 +26,14 @@ import { freePort } from "../../../support/cluster/place.ts";
 import { GaveUp, until } from "../../../support/cluster/wait.ts";
 import { bundleForEdge, startEdge } from "../../../support/edge-runtime.ts";
 import { bundle } from "../../../system/workerd/bundle.ts";
-import { CERTIFICATE } from "../../../system/workerd/certificate.ts";
 import { startWorkerd } from "../../../system/workerd/workerd.ts";
 import { shell } from "../../docs/shell.ts";
 import { NextApplication } from "../../next/application.ts";
 import { TOKEN } from "../journey.ts";
 import { type Observation, observationIn, OBSERVER, PRINTING_OBSERVER } from "./observer.ts";
+import { type Issued, issuerIn } from "../../../adapters/connectors/postgres/connection/chains.ts";
+import { REMOTE_NAME } from "../../../support/cluster/remote-host.ts";
+import { tmpdir } from "node:os";
 
 /** The texts of files, by their paths. */
 export type Files = Readonly<Record<string, string>>;
@@ -63,6 +65,17 @@ export type Runtime = (deployment: Deployment) => Promise<() => Promise<Instance
 /** Only catches a hang: on a busy machine a runtime may take long to start. */
 export const HANG_MS = 150_000;
 
+/** The server's certificate, for the name in the recipes' URL. */
+export const CERTIFICATE: Issued = issueCertificate();
+
+function issueCertificate(): Issued {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "holdfast-certificate-"));
+  return issuerIn(folder.path)({
+    name: REMOTE_NAME,
+    extensions: `subjectAltName=DNS:${REMOTE_NAME}`,
+  });
+}
+
 const TOKEN_HASH = await hashToken(newToken());
 const NODE = "node --import ./observer.mjs";
 const NEON_HOST = "ep-main.eu-central-1.aws.neon.tech";
@@ -80,7 +93,7 @@ function variablesOf(url: string): Environment {
     DATABASE_URL: url,
     DATABASE_URLS: url,
     REPLICA_URL: "",
-    DATABASE_CA: CERTIFICATE,
+    DATABASE_CA: CERTIFICATE.cert,
     HOLDFAST_TOKEN: TOKEN,
     API_TOKEN: TOKEN,
     DASHBOARD_TOKEN_HASH: TOKEN_HASH,
