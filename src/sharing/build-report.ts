@@ -29,6 +29,8 @@ import { isManaged } from "../topology/presumed-primary.ts";
 import { databasesToShare } from "../topology/uncompared-database.ts";
 import { isProber } from "./monitor-lease.ts";
 import { sentFailures } from "./rules/failure-record.ts";
+import type { FailureRun } from "../health/rules/failure-run.ts";
+import type { HealthEndpoint } from "../health/state.ts";
 
 /**
  * A process whose last answer is younger than this counts as a user of the endpoint: as long as the
@@ -83,7 +85,7 @@ function endpointReportOf(
   // A replica that is down becomes outdated by a promotion, without a report of its own.
   const decidedAt = client.topology.decision?.at ?? -Infinity;
   const failure = failureOf(endpoint);
-  const failures = ownFailures(endpoint);
+  const failures = failuresToReport(client, endpoint);
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
@@ -101,6 +103,19 @@ function endpointReportOf(
     ...(shared.trial && { trial: shared.trial }),
     ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
   };
+}
+
+/** Its failures, if calls would wait for it. While the primary serves them, the record would only cost writes. */
+export function failuresToReport(
+  { endpoints, settings }: SharingClient,
+  endpoint: HealthEndpoint,
+): FailureRun | undefined {
+  const failures = ownFailures(endpoint);
+  if (!failures || settings.readPreference.mode === "secondary") return failures;
+  const hasPrimary = [...endpoints.values()].some((one) =>
+    one.member.role === "primary" && !ownFailures(one) && !one.shared.failures
+  );
+  return hasPrimary ? undefined : failures;
 }
 
 /** The endpoint's role, if this process has heard it from the server itself. */

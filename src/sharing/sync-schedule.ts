@@ -73,12 +73,12 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     endpoint.shared.failingSince = client.runtime.clock.now();
     const isKnown = endpoint.shared.suspicion !== undefined ||
       endpoint.shared.adopted !== undefined;
-    if (!isKnown || hasNewsOfFailures(endpoint, sharedState.syncedAt)) hurry();
+    if (!isKnown || hasNewsOfFailures(client, endpoint, sharedState.syncedAt)) hurry();
   });
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
     if (ok && !endpoint?.member.said && hasDoubtedRole(client)) hurry();
-    if (endpoint && hasNewsOfFailures(endpoint, sharedState.syncedAt)) hurry();
+    if (endpoint && hasNewsOfFailures(client, endpoint, sharedState.syncedAt)) hurry();
     if (!ok || !endpoint || endpoint.shared.granted?.isRunning) return;
     const trial = repeatTrial(client, sharedState, endpoint);
     if (trial) return client.scope.keep(trial.then(hurry));

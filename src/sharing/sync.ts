@@ -17,7 +17,7 @@ import { merge } from "./rules/merge.ts";
 import { isHoldfastError, StoreError } from "../errors.ts";
 import type { Snapshot } from "../model/shared-state.ts";
 import type { StoreTerms } from "../ports/store.ts";
-import { buildReport } from "./build-report.ts";
+import { buildReport, failuresToReport } from "./build-report.ts";
 import { applySnapshot } from "./apply-shared-state.ts";
 import { forgetOldLag } from "./shared-lag.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
@@ -28,7 +28,6 @@ import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
 import { renews } from "../health/rules/failure-run.ts";
-import { ownFailures } from "../health/unavailable-reason.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;
@@ -90,7 +89,7 @@ async function exchangeState(
     );
     // With a distant store, the first call has ended by now.
     sharedState.hasNews ||= [...client.endpoints.values()].some((one) =>
-      isFirstAnswer(sharedState, one) || hasNewsOfFailures(one, startedAt)
+      isFirstAnswer(sharedState, one) || hasNewsOfFailures(client, one, startedAt)
     );
     if (sharedState.hasNews) sharedState.dueAt = newsDueAt(client, sharedState);
     if (snapshot.repeatInMs !== undefined) {
@@ -118,10 +117,14 @@ export function isFirstAnswer(sharedState: SharedState, endpoint: HealthEndpoint
 }
 
 /** Whether an answer after `reportedAt` ends the store's run of failures, or a failure after it has to renew that record. */
-export function hasNewsOfFailures(endpoint: HealthEndpoint, reportedAt: number): boolean {
+export function hasNewsOfFailures(
+  client: SharingClient,
+  endpoint: HealthEndpoint,
+  reportedAt: number,
+): boolean {
   const recorded = endpoint.shared.failures;
   if (!recorded) return false;
-  const own = ownFailures(endpoint);
+  const own = failuresToReport(client, endpoint);
   if (own) return own.lastAt > reportedAt && renews(own, recorded);
   return answeredAt(endpoint) > Math.max(reportedAt, recorded.lastAt);
 }
