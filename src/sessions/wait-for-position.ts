@@ -46,6 +46,7 @@ import { neededForComparison } from "../topology/doubted-database.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 import { mayFollowQuestion } from "../call/selection/check-role.ts";
 import { isPureRead } from "../statement/classify.ts";
+import { awaitsRecord } from "../sharing/shared-state.ts";
 
 const BEHIND = "BEHIND";
 
@@ -209,6 +210,9 @@ function checkOf(
           isCurrent(scope, bookmark);
         return isValid ? undefined : behind(endpoint);
       }
+      // A promoted server may have been passed over since, which only the store knows.
+      const isPromoted = reported.role === "primary" && !isWriter(endpoint.member);
+      if (isPromoted && awaitsRecord(client, client.runtime.clock.now())) return behind(endpoint);
       const needed = neededForComparison(client, endpoint, reported.databaseName);
       for (const one of needed) scope.keep(requestCheck(scope, one));
       if (needed.length > 0 || endpoint.member.isOtherDatabase) return behind(endpoint);

@@ -43,6 +43,8 @@ const EXAMPLES = {
   "the true primary stays away beside the replaced one":
     "9 redis workers 2: stop db1, promote db2, resume db1, crash db2, stayAway db2, choose db1",
   "an operator chooses a promoted copy": "5 redis workers 2: promote db2, crash db1, choose db2",
+  "the store is distant, and a listed replica is a primary that was passed over":
+    "5 redis@250 processes 3: stop db1, promote db3, resume db1, choose db1",
   "KV refuses the first write of a failover": "57 kv workers 3: crash db1, promote db2",
 };
 
