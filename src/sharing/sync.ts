@@ -28,6 +28,7 @@ import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
 import { renews } from "../health/rules/failure-run.ts";
+import { isInLongOutage } from "../health/long-outage.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;
@@ -125,7 +126,10 @@ export function hasNewsOfFailures(
   const recorded = endpoint.shared.failures;
   if (!recorded) return false;
   const own = failuresToReport(client, endpoint);
-  if (own) return own.lastAt > reportedAt && renews(own, recorded);
+  // A call that waits is there for the regular reports.
+  if (own) {
+    return own.lastAt > reportedAt && renews(own, recorded) && isInLongOutage(client, endpoint);
+  }
   return answeredAt(endpoint) > Math.max(reportedAt, recorded.lastAt);
 }
 
