@@ -301,7 +301,7 @@ export class PlanetscaleConnection implements Connection {
     failure: Failure,
     { text, step, sent, mayWrite }: SentStatement,
   ): Failure {
-    const { inTransaction, hasPartialCommit } = stateOf(this.#session);
+    const { inTransaction, awaitsRollback, hasPartialCommit } = stateOf(this.#session);
     const { kind, executed, isThere } = classifyFailure(failure, "mysql");
     const isOpen = this.#transaction === "open";
     const isOfStatement = kind === "statement" || kind === "cancelled";
@@ -316,6 +316,8 @@ export class PlanetscaleConnection implements Connection {
     if (hasPartialCommit || isPartlyRefused || isHidden) {
       return broken(failure, { code: "UNAVAILABLE", phase: "answering" });
     }
+    // The transaction counts as open, so that the end of the connection sends the ROLLBACK.
+    if (awaitsRollback) return broken(failure, {});
     // A BEGIN leaves nothing behind, so another connection may send it again.
     if (step === "begins" && !isOpen && kind === "disconnected") return broken(failure, {});
     // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).

@@ -75,7 +75,7 @@ async function post(
     }
     throw fetchFailure(error);
   }
-  const reply = readReply(text);
+  const reply = withUsableSession(readReply(text), session);
   if (exchange && read) {
     if (reply?.session) exchange.nextSession = reply.session;
     if (reply && !reply.error) exchange.success = read;
@@ -83,4 +83,16 @@ async function post(
   }
   if (reply === undefined) throw protocolFailure("answering");
   return reply;
+}
+
+/**
+ * vtgate also waits for a ROLLBACK of a transaction that it began for this statement alone (`insideTransaction` in
+ * plan_execute.go). The caller knows of none, and goes on with the state from before the statement.
+ */
+function withUsableSession(
+  reply: PlanetscaleReply | undefined,
+  sent: unknown,
+): PlanetscaleReply | undefined {
+  if (reply?.error === undefined || !stateOf(reply.session).awaitsRollback) return reply;
+  return stateOf(sent).inTransaction ? reply : { ...reply, session: null };
 }

@@ -38,6 +38,8 @@ export interface PlanetscaleReply {
 export interface SessionState {
   /** Proto3's JSON omits `false`, so only a change from `true` shows that a transaction has ended. */
   readonly inTransaction: boolean;
+  /** vtgate has rolled back after VT15001, and refuses every statement but ROLLBACK (vitessio/vitess#17669). */
+  readonly awaitsRollback: boolean;
   /** The number of shards in the transaction; 0 also if the server does not list them. */
   readonly shards: number;
   /** The last commit succeeded on some shards and failed on another (`ERNonAtomicCommit` in tx_conn.go). */
@@ -52,6 +54,7 @@ export function stateOf(session: unknown): SessionState {
   const { inTransaction, preSessions, shardSessions, postSessions, warnings } = state;
   return {
     inTransaction: inTransaction === true,
+    awaitsRollback: state["errorUntilRollback"] === true,
     shards: [preSessions, shardSessions, postSessions].flat().filter(isObject).length,
     hasPartialCommit: [warnings].flat().some((one) => isObject(one) && one["code"] === 301),
   };

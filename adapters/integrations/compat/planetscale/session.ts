@@ -127,10 +127,11 @@ export class DriverSession {
 
   /** Leaves a state that names no transaction: at worst the one from before it. */
   async #release({ reserved, begin }: OpenTransaction): Promise<void> {
-    const isNamed = (): boolean => !this.#transaction && stateOf(this.state.vitess).inTransaction;
     await reserved.release();
     const afterRollback = await begin.rollback;
-    if (isNamed()) this.state.vitess = afterRollback ?? begin.session;
+    const { inTransaction, awaitsRollback } = stateOf(this.state.vitess);
+    if (this.#transaction || !(inTransaction || awaitsRollback)) return;
+    this.state.vitess = afterRollback ?? begin.session;
   }
 }
 

@@ -24,10 +24,12 @@ import { cut, type Fault, vitessError } from "./faults.ts";
 import { APP, type MysqlServer } from "./mysql.ts";
 import type { ReplicationTracker } from "./replication-tracker.ts";
 import {
+  awaitsRollback,
   errorOf,
   INTERRUPTED,
   MAX_ROWS,
   REFUSALS,
+  ROLLBACK_AWAITED,
   rollsBack,
   STATEMENT_ERRORS,
   TRANSACTION_KILLED,
@@ -40,6 +42,7 @@ interface Session {
     readonly SessionUUID: string;
     readonly autocommit: true;
     readonly inTransaction?: true;
+    readonly errorUntilRollback?: true;
     readonly shardSessions?: readonly { readonly transactionId: string }[];
     readonly targetString?: string;
   };
@@ -230,6 +233,11 @@ export class Double implements AsyncDisposable {
         error: { code: "PERMISSION_DENIED", message: `session already in use: ${id}` },
       };
     }
+    if (
+      session.vitessSession.errorUntilRollback && transactionCommand(query, "mysql") !== "rollback"
+    ) {
+      return failed(session, ROLLBACK_AWAITED);
+    }
     const used = /^use (@\w+)$/.exec(query)?.[1];
     if (used !== undefined && fault?.kind !== "error") {
       return {
@@ -308,6 +316,10 @@ export class Double implements AsyncDisposable {
     const command = transactionCommand(query, "mysql");
     const seemsOpen = !line.isOpen && message === undefined && command !== "commit" &&
       command !== "rollback" && (command === "begin" || session.vitessSession.inTransaction);
+    if (message !== undefined && awaitsRollback(message, query)) {
+      const vitessSession = { ...idle.vitessSession, errorUntilRollback: true } as const;
+      return failed({ ...idle, vitessSession }, message, injected?.code);
+    }
     const next: Session = isOpen || seemsOpen
       ? { ...idle, vitessSession: { ...idle.vitessSession, inTransaction: true, ...shards } }
       : idle;
@@ -333,7 +345,8 @@ function failed(session: Session, message: string, code = "UNKNOWN"): Reply {
 }
 
 function without(session: Session): Session {
-  const { inTransaction: _, shardSessions: __, ...vitessSession } = session.vitessSession;
+  const { inTransaction: _, shardSessions: __, errorUntilRollback: ___, ...vitessSession } =
+    session.vitessSession;
   return { ...session, vitessSession };
 }
 

@@ -1,8 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { createHoldfast } from "../../../../mod.ts";
+import { vitessError } from "./faults.ts";
 import { planetscaleGround } from "./ground.ts";
 import { whyNoMysql } from "./mysql.ts";
+import { REFUSALS } from "./vttablet.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -19,6 +21,17 @@ describe.skipIf(missing)(`a reserved connection to PlanetScale ${missing ?? ""}`
     await db.batch(["select get_lock('job', 0)", "delete from t where n = 9"]);
     const { rows } = await db.query("select is_used_lock('job') as holder");
     expect(rows).toEqual([{ holder: null }]);
+  });
+
+  test("goes on after a write outside a transaction, for which Vitess would wait for a ROLLBACK", async () => {
+    const connector = planetscale(ground.double.url());
+    const endpoints = [{ id: "main", role: "primary", connector }] as const;
+    await using db = createHoldfast({ endpoints, alerts: false });
+    await using connection = await db.reserve();
+    await connection.query("set @word = 'kept'");
+    ground.double.fault({ ...vitessError(REFUSALS.inTransaction, /^delete/), times: 1 });
+    await expect(connection.query("delete from t")).rejects.toMatchObject({ executed: "no" });
+    expect((await connection.query("select @word as word")).rows).toEqual([{ word: "kept" }]);
   });
 
   test("keeps variables, the last insert id and a manual transaction between statements", async () => {

@@ -61,6 +61,18 @@ export function rollsBack(message: string, query: string): boolean {
     /^(?:commit|rollback)$/i.test(query);
 }
 
+/**
+ * Whether vtgate marks the session, and refuses all statements until a ROLLBACK (vitessio/vitess#17669). That includes a
+ * write outside a transaction, for which it begins one itself (`insideTransaction` in vtgate/plan_execute.go).
+ */
+export function awaitsRollback(message: string, query: string): boolean {
+  return message.includes("VT15001") && !/^(?:commit|rollback)$/i.test(query);
+}
+
+/** vterrors/code.go */
+export const ROLLBACK_AWAITED =
+  "VT09032: previous transaction failed. Issue a ROLLBACK to resolve the failure.";
+
 /** PlanetScale's limit on the rows of one statement (bruin-data/ingestr#864). */
 export const MAX_ROWS = 100_000;
 

@@ -262,6 +262,59 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       expect(await stored()).toEqual(["kept"]);
     });
 
+    describe("when Vitess waits for a ROLLBACK after a change of primary, a connection", () => {
+      const reparent = (on: RegExp, message: string = REFUSALS.inTransaction): void =>
+        ground.double.fault({ ...vitessError(message, on), times: 1 });
+
+      test.each([
+        ["begin", "rollback", REFUSALS.inTransaction],
+        ["begin", "begin", REFUSALS.inTransaction],
+        ["set autocommit = 0", "rollback", REFUSALS.inTransaction],
+        ["begin", "rollback", `VT15001: ${ofMysql(1317, "Query execution was interrupted")}`],
+      ])("goes on after %s … %s, and commits no part: %s", async (begin, end, message) => {
+        const connection = connect();
+        for (const text of [begin, INSERT, "set @a = 'kept'"]) await connection.execute(text);
+        reparent(/^update/, message);
+        await errorOf(connection.execute("update t set s = 'b'"));
+        await errorOf(connection.execute(INSERT));
+        for (const text of [end, "insert into t (s) values (@a)", "commit"]) {
+          await connection.execute(text);
+        }
+        expect(await stored()).toEqual(["kept"]);
+      });
+
+      test("goes on after a write outside a transaction has failed", async () => {
+        const connection = connect();
+        await connection.execute("select 1");
+        reparent(/^insert/, `VT15001: ${ofMysql(2013, "EOF")}`);
+        await errorOf(connection.execute(INSERT));
+        await connection.execute(INSERT);
+        expect(await stored()).toEqual(["a"]);
+      });
+
+      test("goes on after transaction() has failed", async () => {
+        const connection = connect();
+        reparent(/^update/);
+        await errorOf(connection.transaction(async (tx) => {
+          await tx.execute(INSERT);
+          await tx.execute("update t set s = 'b'");
+        }));
+        await connection.transaction((tx) => tx.execute(INSERT));
+        await connection.execute("insert into t (s) values ('b')");
+        expect(await stored()).toEqual(["a", "b"]);
+      });
+    });
+
+    test("the driver itself is refused after a change of primary, until it sends ROLLBACK", async () => {
+      const connection = driver.connect(config());
+      await connection.execute("begin");
+      ground.double.fault({ ...vitessError(REFUSALS.inTransaction, /^insert/), times: 1 });
+      await errorOf(connection.execute(INSERT));
+      expect((await errorOf(connection.execute("select 1"))).message).toContain("VT09032");
+      await connection.execute("rollback");
+      await connection.execute("select 1");
+    });
+
     test("a transaction whose error was caught does not commit, and one can follow it", async () => {
       const connection = connect();
       ground.double.fault(DEADLOCK);
