@@ -121,7 +121,7 @@ export class Pipeline implements PipelineReceiver {
 
   /** Adds a statement that was sent. */
   add(member: PipelineMember): void {
-    this.#pool.permits.pipelined++;
+    this.#countWaiting(1);
     this.#members.push(member);
     this.costMs += expectedMs(member.cost);
   }
@@ -218,16 +218,21 @@ export class Pipeline implements PipelineReceiver {
     this.checksWithoutAnswer = 0;
     this.#running++;
     const member = this.#remove(this.#running - 1);
-    if (this.#running < this.depth && this.#members[this.#running]) {
-      this.#pool.permits.pipelined--;
-    }
+    if (this.#running < this.depth && this.#members[this.#running]) this.#countWaiting(-1);
     return member;
   }
 
   #remove(place: number): PipelineMember | undefined {
     const member = this.#members[place];
     this.#members[place] = undefined;
-    if (member && place > this.#running) this.#pool.permits.pipelined--;
+    if (member && place > this.#running) this.#countWaiting(-1);
     return member;
+  }
+
+  /** Counts a statement that waits behind another, or does so no longer. */
+  #countWaiting(by: 1 | -1): void {
+    const { permits } = this.#pool;
+    permits.pipelined += by;
+    if (this.lane === "write") permits.pipelinedWrites += by;
   }
 }

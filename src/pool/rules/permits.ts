@@ -34,6 +34,8 @@ export interface Permits {
   /** Calls that wait elsewhere than in the queue: behind another statement of their pipeline, and at the bulkhead. */
   pipelined: number;
   heldBack: number;
+  /** The writes among `pipelined`. */
+  pipelinedWrites: number;
   /** How many may be in use at present: `max`, or less while the endpoint is overloaded. */
   allowed: number;
   /**
@@ -58,6 +60,7 @@ export function freshPermits({ max }: PermitLimits): Permits {
     waiting: 0,
     pipelined: 0,
     heldBack: 0,
+    pipelinedWrites: 0,
     allowed: max,
     forCalls: max,
     reserved: 0,

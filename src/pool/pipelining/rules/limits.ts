@@ -44,7 +44,7 @@ const LOOKUP_MS = 0.04;
 const LOOKUP_CONNECTIONS = 3;
 /** The most writes in one pipeline: if its connection breaks, the outcome of each is unknown (our choice). */
 const MAX_WRITES = 8;
-/** A write of at most this cost waits for no disk. Such writes are packed once there are more statements than connections. */
+/** A write of at most this cost waits for no disk. Such writes are packed once there are over twice as many calls as connections. */
 const CHEAP_WRITE_MS = 0.1;
 /** Cheap writes go up to twice their even share, and to this limit: with eight, 200 callers lose a fifth of their rate. */
 const MAX_CHEAP_WRITES = 32;
@@ -67,7 +67,12 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
   const isBelowEvenShare = depth * allowed < all;
   if (lane === "write") {
     if (costMs <= (depth + 1) * CHEAP_WRITE_MS) {
-      return all >= allowed && depth < (depth * allowed < 2 * all ? MAX_CHEAP_WRITES : MAX_WRITES);
+      // The write before it may wait for a lock. Up to two calls for each connection, only those share one for which the
+      // pool cannot open another, in pairs, as in postgres.js. A read in a pipeline needs no connection.
+      if (inUse + permits.pipelinedWrites + waiting <= 2 * allowed) {
+        return depth === 1 && inUse + waiting > allowed;
+      }
+      return depth < (depth * allowed < 2 * all ? MAX_CHEAP_WRITES : MAX_WRITES);
     }
     // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
     return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;

@@ -168,6 +168,7 @@ describe("permit counters", () => {
       idle: 0,
       pipelined: 0,
       heldBack: 0,
+      pipelinedWrites: 0,
       inUse: 0,
       checking: 0,
       connecting: 0,
