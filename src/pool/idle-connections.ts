@@ -17,6 +17,8 @@ import { cancelAll, type CancelSet, succeeds } from "../async/wait.ts";
  * The longest time between two sweeps for old connections; the shortest lifetime has twenty sweeps.
  */
 const SWEEP_MS = 10_000;
+/** Surplus connections are looked at so many times within their idle time (our choice). */
+const SURPLUS_SWEEPS = 5;
 
 /** The idle connections, with the one used last at the end. Counts `idle` and `checking`. */
 export class IdleConnections {
@@ -25,6 +27,9 @@ export class IdleConnections {
   readonly #validations: CancelSet = new Set();
   #timer: Timer | undefined;
   #allowsExit: boolean;
+  /** After this idle time a connection is closed, unless it is the one used last; 0: never. */
+  surplusIdleMs = 0;
+  #surplusTimer: Timer | undefined;
 
   constructor(host: PoolParts) {
     this.#host = host;
@@ -49,6 +54,7 @@ export class IdleConnections {
     if (at === this.#leases.length) this.#leases.push(lease);
     else this.#leases.splice(at, 0, lease);
     this.watch();
+    if (this.surplusIdleMs > 0 && !this.#surplusTimer) this.#watchSurplus();
     lease.owner?.review();
   }
 
@@ -148,6 +154,19 @@ export class IdleConnections {
     });
   }
 
+  /** A pool that has shrunk to one idle connection needs no timer for this. */
+  #watchSurplus(): void {
+    if (this.#leases.length < 2) return;
+    this.#surplusTimer = backgroundTimer(this.#host, this.surplusIdleMs / SURPLUS_SWEEPS, () => {
+      this.#surplusTimer = undefined;
+      if (this.surplusIdleMs === 0) return;
+      const limit = this.#host.clock.now() - this.surplusIdleMs;
+      const most = Math.min(replaceable(this.#host), this.#leases.length - 1);
+      this.clear("idle", ({ idleSince }) => idleSince <= limit, most);
+      this.#watchSurplus();
+    });
+  }
+
   /** A timer keeps a Durable Object from hibernating. */
   unwatchIfEmpty(): void {
     if (this.#leases.length > 0 || this.#host.limits.min > 0) return;
@@ -157,6 +176,7 @@ export class IdleConnections {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#surplusTimer?.cancel();
     cancelAll(this.#validations);
   }
 

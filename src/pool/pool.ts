@@ -331,6 +331,11 @@ export class Pool implements PoolParts {
     this.#idle.sweep(true);
   }
 
+  /** For a pool without an idle timeout: from now on all but one connection close after this idle time; 0: none does. */
+  closeSurplusAfter(idleMs: number): void {
+    this.#idle.surplusIdleMs = idleMs;
+  }
+
   /** Closes the idle connections, also those of the minimum. */
   closeIdleOnes(because: CloseReason = "idle"): void {
     this.#sessions?.clear();

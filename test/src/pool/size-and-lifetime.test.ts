@@ -6,6 +6,45 @@ import { virtualRuntime } from "../../support/virtual.ts";
 import { Bench } from "./pool-bench.ts";
 import { sqlError } from "../../support/stage/mod.ts";
 
+describe("surplus connections of a pool without an idle timeout", () => {
+  async function afterBurst(): Promise<Bench> {
+    const b = new Bench({ max: 4, idleTimeoutMs: 0, maxLifetimeMs: 0 });
+    b.pool.closeSurplusAfter(5_000);
+    const callers = ["a", "b", "c", "d"].map((name) => b.ask(name));
+    await b.clock.advance(100);
+    for (const { lease } of callers) b.release(lease);
+    return b;
+  }
+
+  test("close after their idle time, and the last one stays", async () => {
+    const b = await afterBurst();
+    await b.clock.advance(4_900);
+    expect(b.pool.size).toBe(4);
+    await b.clock.advance(1_100);
+    expect(b.pool.size).toBe(1);
+    await b.clock.advance(600_000);
+    expect(b.pool.size).toBe(1);
+  });
+
+  test("close while calls go on that need fewer", async () => {
+    const b = await afterBurst();
+    for (let second = 0; second < 7; second++) {
+      const callers = [b.ask("a"), b.ask("b")];
+      await b.clock.advance(10);
+      for (const { lease } of callers) b.release(lease);
+      await b.clock.advance(990);
+    }
+    expect([b.pool.size, b.endpoint.connects]).toEqual([2, 4]);
+  });
+
+  test("stay once that is turned off", async () => {
+    const b = await afterBurst();
+    b.pool.closeSurplusAfter(0);
+    await b.clock.advance(600_000);
+    expect(b.pool.size).toBe(4);
+  });
+});
+
 describe("dynamic size", () => {
   test("a caller waits for the duration of a connect before another connection is opened", async () => {
     const b = new Bench();

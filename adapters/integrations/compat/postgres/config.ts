@@ -35,6 +35,8 @@ export interface ClientConfig {
   readonly limit: Limit;
   readonly pool: PoolOptions;
   readonly connectMs: number;
+  /** Whether the application has set `idle_timeout`, even to 0. */
+  readonly hasIdleTimeout: boolean;
   readonly buffer: BufferOptions | undefined;
 }
 
@@ -83,6 +85,8 @@ export function readConfig(url: string | undefined, given: Options): Config {
   const hasAddress = Boolean(url || given.host || given.hostname || given.path);
   problems.push(...foreignOptions(given, hasAddress), ...valueProblems(given, parts));
   const merged = { ...withInherited(given), ...settingsOf(given, parts) };
+  const hasIdleTimeout = (given.timeout ?? given.idle_timeout ?? undefined) !== undefined ||
+    Boolean(parts.get("idle_timeout") || readVariable("PGIDLE_TIMEOUT"));
   for (const name of Object.keys(DEFAULTS)) parts.delete(name);
   const server = readServer(merged, parts, problems), options = { ...merged, ...server.shown };
   const ofDirect: OptionProblem[] = [], timeoutMs = secondsToMs(options.query_timeout);
@@ -93,6 +97,7 @@ export function readConfig(url: string | undefined, given: Options): Config {
       : undefined,
     limit: timeoutMs > 0 ? { timeoutMs } : {},
     pool: poolOf(options),
+    hasIdleTimeout,
     connectMs: secondsToMs(Number(options.connect_timeout) || Infinity),
     buffer: options.buffer,
   };

@@ -21,6 +21,11 @@ import { connectorFor } from "./server.ts";
 const MAX_IDLE = 8;
 /** The idle clients of an older configuration are closed (our choice). */
 const MAX_CONFIGURATIONS = 32;
+/**
+ * Without `idle_timeout`, all connections but one close after this idle time. A burst opens up to `max` at once, and other
+ * instances wait for those slots of the server: well within `connect_timeout`, and half of `pg`'s idle time (our choice).
+ */
+const SURPLUS_IDLE_MS = 5_000;
 
 interface IdleClient {
   readonly db: Holdfast;
@@ -41,6 +46,16 @@ export function poolsOf(db: Holdfast): object {
 export function closePools(db: Holdfast, timeoutMs: number): Promise<void> {
   const scope = isWorkerd ? db["~current"]()["~parts"].scope : undefined;
   return scope?.retire?.(timeoutMs) ?? db.end({ timeout: timeoutMs / 1000 });
+}
+
+/** From now on no connection closes for being idle, except by `idle_timeout`: its session may have a lock or a setting. */
+export function keepSessions(db: Holdfast): void {
+  closeSurplusAfter(db, 0);
+}
+
+function closeSurplusAfter(db: Holdfast, idleMs: number): void {
+  const { endpoints } = db["~current"]()["~parts"].client;
+  for (const { pool } of endpoints.values()) pool.closeSurplusAfter(idleMs);
 }
 
 /** In Workers other requests may be using it, and it has no connection beyond theirs. */
@@ -76,7 +91,11 @@ export class Clients {
     const idle = this.#idle;
     const own = idle.findLastIndex(({ lastUser }) => lastUser === this);
     const at = own >= 0 ? own : idle.findLastIndex(({ key }) => key === this.#key);
-    return (at < 0 ? undefined : idle.splice(at, 1)[0]?.db) ?? this.#connect();
+    const db = at < 0 ? undefined : idle.splice(at, 1)[0]?.db;
+    if (db) return db;
+    const fresh = this.#connect();
+    if (!this.#config.hasIdleTimeout) closeSurplusAfter(fresh, SURPLUS_IDLE_MS);
+    return fresh;
   }
 
   giveBack(db: Holdfast): void {

@@ -21,7 +21,7 @@ import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-build
 import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { refusal } from "./errors.ts";
-import { Clients, closePools, poolsOf } from "./idle-clients.ts";
+import { Clients, closePools, keepSessions, poolsOf } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
 import { PoolStats } from "./pool-stats.ts";
 import type { Place, Sent } from "./query.ts";
@@ -197,6 +197,7 @@ export class Instance implements Place {
       controlsTransaction(plan);
     if (!mayLeaveState || this.#keepsClient || !this.#db) return;
     this.#keepsClient = true;
+    keepSessions(this.#db);
     unreachable?.register(this, [this.#db, this.#subscriptions], this);
   }
 

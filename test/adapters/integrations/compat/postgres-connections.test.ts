@@ -19,6 +19,33 @@ describe.skipIf(whyNoCluster())(
     const server = new TestServer(0),
       { named, connections, terminate, sleeps, open, client } = server;
 
+    test(
+      "a burst's surplus connections close, except with idle_timeout or a function's state",
+      async () => {
+        const burst = async (sql: Sql): Promise<void> => {
+          const reserved = await Promise.all([1, 2, 3].map(() => sql.reserve()));
+          await Promise.all(reserved.map((one) => one`select 1`));
+          for (const one of reserved) one.release();
+        };
+        const withState = open(named());
+        await burst(withState);
+        await withState`select set_tenant('ann')`;
+        const kept = [
+          withState,
+          open({ ...named(), idle_timeout: 0 }),
+          open({ ...named(), idle_timeout: 60 }),
+        ];
+        for (const sql of kept) await burst(sql);
+        await burst(open(named()));
+        await until(async () => await connections() === 1, {
+          what: "the surplus is closed",
+          timeoutMs: 30_000,
+        });
+        for (const { stats } of kept) expect(stats.connections).toBeGreaterThanOrEqual(3);
+      },
+      60_000,
+    );
+
     describe("postgres(url) in every request", () => {
       test("reuses one connection if it is never ended", async () => {
         const options = named(), pids = new Set();
