@@ -6,7 +6,7 @@
  */
 
 import { isCold, queued } from "../pool/rules/permits.ts";
-import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
+import { POOL_CLOSED, QUEUE_FULL, SLOTS_TAKEN, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
 import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
@@ -110,9 +110,16 @@ export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailu
   const { endpoint, operation, pool, lease, timer } = attempt;
   operation.serviceMs = lease ? timer.ranMs(now) : 0;
   if (!lease) return unsent("timeout", usageOf(pool.permits));
+  const { requests } = lease.connection;
+  if (requests?.slotAt === Infinity && !isSent(attempt)) return unsent("timeout", SLOTS_TAKEN);
   // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
   reportAfterProbe(operation.scope, endpoint);
-  if (!isSent(attempt)) return unsent("timeout", "no answer to the query that precedes the write");
+  if (!isSent(attempt)) {
+    const awaited = requests
+      ? "login or lookup that precedes the statement"
+      : "query that precedes the write";
+    return unsent("timeout", `no answer to the ${awaited}`);
+  }
   const message = `No answer within ${Math.round(operation.timeoutMs)} ms`;
   return new LocalFailure({ kind: "timeout", scope: "client", executed: "unknown" }, message);
 }

@@ -40,6 +40,8 @@ export class AttemptTimer implements Entry, WatchedWork {
    * `deadlineTimers.awake` time, so that a busy event loop of our own is not part of it either.
    */
   declare runAt: number;
+  /** Whether the connection's running request is one that follows the statement. */
+  hasStatementEnded = false;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
   #acquireBy: number | undefined;
   /** How many callers the queue had served when that wait began. */
@@ -119,8 +121,22 @@ export class AttemptTimer implements Entry, WatchedWork {
     this.runAt = this.#client.deadlineTimers.awake(this.#client.runtime.clock.now());
   }
 
+  ends(): void {
+    this.hasStatementEnded = true;
+  }
+
+  /** The time that counts for the endpoint, which begins after a wait for a slot. */
   ranMs(now: number): number {
-    if (this.#attempt.operation.transfer) this.#followProgress(now);
+    const { operation, lease } = this.#attempt;
+    if (operation.transfer) this.#followProgress(now);
+    const elapsedMs = this.#client.deadlineTimers.awake(now) - this.runAt;
+    const slotAt = lease?.connection.requests?.slotAt ?? -Infinity;
+    return slotAt === -Infinity ? elapsedMs : Math.min(elapsedMs, Math.max(0, now - slotAt));
+  }
+
+  /** As `ranMs`, with that wait. It only decides when a health check is due: the slots may be taken by a silent server. */
+  elapsedMs(now: number): number {
+    this.#followProgress(now);
     return this.#client.deadlineTimers.awake(now) - this.runAt;
   }
 

@@ -28,7 +28,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { noteBreak } from "./retry/crashes.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { AttemptTimer } from "./attempt-timer.ts";
-import { checkServer, needsServerCheck } from "./deferred-login.ts";
+import { checkServer, isSent, needsServerCheck } from "./deferred-login.ts";
 import { LostWhileIdle } from "./lost-while-idle.ts";
 import { handleAnswer } from "../health/probes/requests.ts";
 
@@ -179,12 +179,13 @@ export class Attempt<R> implements Waiter {
   /** Ends it without a report, because another attempt of the call has decided. Returns whether it was sent. */
   cancel(): boolean {
     const { operation, lease } = this;
+    const wasSent = isSent(this);
     this.settle();
     operation.now = this.pool.clock.now();
     this.#leave("overtaken");
     operation.serviceMs = lease ? this.timer.ranMs(operation.now) : 0;
     overtaken(this.endpoint.member.load, operation.serviceMs, operation.now);
-    return lease !== undefined;
+    return wasSent;
   }
 
   #leave(because: CloseReason): void {

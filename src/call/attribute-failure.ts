@@ -76,7 +76,9 @@ export function reportAfterProbe(
  */
 export function recordLoadFailure(attempt: RunningAttempt, reason: Error, elapsedMs: number): void {
   const { endpoint: { member: { load } }, operation: { now }, lease } = attempt;
-  if (reason instanceof Failure) {
+  // The request never got a slot.
+  if (lease?.connection.requests?.slotAt === Infinity) abandoned(load);
+  else if (reason instanceof Failure) {
     // Our own side did not send it: this says nothing about the endpoint.
     const isOurs = reason.origin === "client" || reason.judged?.scope === "client";
     if (isOurs && reason.phase === "connecting") abandoned(load);

@@ -17,9 +17,10 @@ import type { RunningAttempt } from "./running-attempt.ts";
 const CONNECT_ERROR_MS = 18_000;
 
 /** Whether the call's own statement has left the client. */
-export function isSent({ lease, serverCheck }: RunningAttempt): boolean {
-  return lease !== undefined && serverCheck !== "running" &&
-    lease.connection.sentToProxy !== "description";
+export function isSent({ lease, serverCheck, timer }: RunningAttempt): boolean {
+  if (lease === undefined || serverCheck === "running") return false;
+  const { sentToProxy, requests } = lease.connection;
+  return sentToProxy !== "description" && (timer.hasStatementEnded || requests?.isUnsent !== true);
 }
 
 /** Whether the proxy may still report that the statement has reached no server. */

@@ -18,6 +18,8 @@ import { mayLeak, refuseLeak } from "./refuse-session-state.ts";
 /** Is told when the statement begins, if something had to be checked on the connection before it. */
 export interface StatementStart {
   begins(): void;
+  /** Is told when the statement has ended, if another request follows it. */
+  ends?(): void;
 }
 
 /** Over HTTP it runs in its caller's context: the application's `fetch` and credentials may depend on the request. */
@@ -68,7 +70,10 @@ function runTraced<R>(
     : runWhenReady<R>(endpoint, lease, operation, start);
   if (!mayLock(operation)) return answer;
   // `finally` waits for the promise, although its type omits that.
-  return answer.finally(() => endLocks(operation.scope, endpoint, lease.connection));
+  return answer.finally(() => {
+    start.ends?.();
+    return endLocks(operation.scope, endpoint, lease.connection);
+  });
 }
 
 function runWhenReady<R>(

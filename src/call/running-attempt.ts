@@ -26,7 +26,11 @@ export interface RunningAttempt {
   /** The state of the query that precedes a write, if there is one (`deferred-login.ts`). */
   readonly serverCheck: "running" | "passed" | undefined;
   readonly isSettled: boolean;
-  readonly timer: { ranMs(now: number): number };
+  readonly timer: {
+    readonly hasStatementEnded: boolean;
+    ranMs(now: number): number;
+    elapsedMs(now: number): number;
+  };
   giveUp(failure: LocalFailure): void;
   failed(lease: Lease, thrown: unknown): void;
 }

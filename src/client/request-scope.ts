@@ -173,13 +173,14 @@ export class RequestScope implements IoScope {
       [...this.#pools.values()].some(({ permits }) => permits.inUse + permits.waiting > 0);
   }
 
-  /** A pinned connection does not count: it may be idle, or be an open WebSocket. */
+  /** A pinned connection does not count: it may be idle, or be an open WebSocket. Nor does one that waits for a slot. */
   get queuesFetches(): boolean {
     let pending = 0;
     for (const [{ connector }, { leases }] of this.#pools) {
       if (!usesFetch(connector)) continue;
-      for (const { holder } of leases) {
-        if (holder?.operation && !holder.operation.pinnedConnection) pending++;
+      for (const { holder, connection } of leases) {
+        const isPending = holder?.operation && connection.requests?.slotAt !== Infinity;
+        if (isPending && !holder.operation.pinnedConnection) pending++;
       }
     }
     return pending >= MAX_PENDING_FETCHES;

@@ -71,7 +71,8 @@ export async function openConnection(
     });
     return await withTimeout(
       connecting,
-      { ...bound, limitMs: timeoutMs + CONNECT_GRACE_MS },
+      // The wait for a slot has a timeout of its own.
+      { ...bound, limitMs: (slots ? 2 : 1) * timeoutMs + CONNECT_GRACE_MS },
       () => {
         controller.abort();
         return noFirstConnection(timeoutMs);

@@ -15,6 +15,10 @@ export type SlotUse = "socket" | "statement" | "check" | "transaction";
 export interface ConnectSlot {
   /** Resolves when it may begin, and never after `release` or `abandon`. `undefined`: it may begin at once. */
   readonly queued: Promise<void> | undefined;
+  /** When it began, by the runtime's clock. */
+  readonly since: number;
+  /** Whether a TCP connect to its server has had no answer during all of its wait. That is evidence; the wait is none. */
+  readonly isBehindSilence: boolean;
   /** It has been answered, has failed, or was not begun. A second call does nothing. */
   release(): void;
   /** Nobody waits for it any more, but the platform counts it until `release`. */
@@ -25,8 +29,14 @@ export interface ConnectSlot {
 export interface ConnectSlots {
   /** @param address the server's, if other clients or endpoints may connect to it too */
   take(use: SlotUse, address?: string): ConnectSlot;
-  /** Whether a health check has to wait for the endpoint's statements. */
-  readonly isFull: boolean;
+}
+
+/** @internal The progress of the requests of a connection over HTTP, which may hold a statement back after `run`. */
+export interface RequestProgress {
+  /** Whether the running statement has not left: it waits for a slot, a login, credentials or a lookup. */
+  readonly isUnsent: boolean;
+  /** When the last wait for a slot ended. `Infinity`: it has not. `-Infinity`: there was none. */
+  readonly slotAt: number;
 }
 
 /** @internal Gives the slots for each endpoint of a client. */

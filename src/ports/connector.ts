@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ConnectSlots } from "./connect-slots.ts";
+import type { ConnectSlots, RequestProgress } from "./connect-slots.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
@@ -341,6 +341,8 @@ export interface Connection {
    * types of the running write were asked for, and the write itself is unsent.
    */
   readonly sentToProxy?: "nothing" | "description" | "statement" | undefined;
+  /** @internal Only over HTTP. */
+  readonly requests?: RequestProgress;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
   /** @internal Whether a pooler may have given the server session a role or settings, which RESET ALL would remove. */

@@ -86,7 +86,7 @@ export class NeonConnection extends HealthChecks implements Connection {
   readonly #parts: NeonConnectionParts;
   #settings: LocalSettings | undefined;
   #holder: SessionHolder | undefined;
-  readonly #slot: RequestSlot;
+  readonly requests: RequestSlot;
   #secrets: Secrets | undefined;
   #isHealthCheck = false;
 
@@ -98,16 +98,16 @@ export class NeonConnection extends HealthChecks implements Connection {
       destroy: () => this.destroy(),
     }, parts.memory);
     this.#parts = parts;
-    this.#slot = new RequestSlot(parts.options.slots);
+    this.requests = new RequestSlot(parts.options.slots);
     this.#secrets = parts.secrets;
   }
 
   get usable(): boolean {
-    return this.#slot.usable;
+    return this.requests.usable;
   }
 
   get endedBy(): Failure | undefined {
-    return this.#slot.endedBy;
+    return this.requests.endedBy;
   }
 
   get inTransaction(): boolean {
@@ -154,7 +154,7 @@ export class NeonConnection extends HealthChecks implements Connection {
   }
 
   detachSession(): IdleSession | undefined {
-    return this.#slot.running === undefined ? this.#holder?.detach() : undefined;
+    return this.requests.running === undefined ? this.#holder?.detach() : undefined;
   }
 
   runBatch(
@@ -173,17 +173,17 @@ export class NeonConnection extends HealthChecks implements Connection {
   destroy(): void {
     if (!this.usable) return;
     this.onLost = undefined;
-    const phase = this.#slot.running?.phase;
+    const phase = this.requests.running?.phase;
     // Neon cancels the statement of an aborted HTTP request.
-    this.#slot.destroy();
+    this.requests.destroy();
     this.#holder?.destroy(phase === "sent");
   }
 
   async close(): Promise<void> {
     this.onLost = undefined;
-    if (this.#slot.running !== undefined) return this.destroy();
+    if (this.requests.running !== undefined) return this.destroy();
     if (!this.usable) return;
-    this.#slot.close();
+    this.requests.close();
     if (this.#holder !== undefined) await this.#holder.session?.close();
   }
 
@@ -333,7 +333,7 @@ export class NeonConnection extends HealthChecks implements Connection {
 
   /** Sends nothing if a statement is invalid. */
   #start<T>(statements: readonly BoundText[], send: Send<T>): Promise<T> {
-    return this.#slot.start(
+    return this.requests.start(
       () => {
         for (const { text, params } of statements) {
           const problem = textProblem(text) ?? parameterProblem(params);
@@ -355,7 +355,7 @@ export class NeonConnection extends HealthChecks implements Connection {
     const resolve = this.#isHealthCheck ? healthCheckSecrets : resolveSecrets;
     running.phase = "connecting";
     this.#secrets = await resolve(target, { ...options, signal: running.abort.signal });
-    this.#slot.assertUsable();
+    this.requests.assertUsable();
     running.phase = "sent";
     return await send(running, this.#secrets);
   }
@@ -390,11 +390,16 @@ export class NeonConnection extends HealthChecks implements Connection {
   ): Promise<Answer[] | undefined> {
     if (this.#parts.target.authToken !== undefined) throw noSession();
     const user = { listeners: this, lost: (failure: Failure) => this.#fail(failure) };
-    const holder = this.#holder ??= new SessionHolder(this.#parts, user, this.idleSessions);
+    const options = { ...this.#parts.options, slots: this.requests.slots };
+    const holder = this.#holder ??= new SessionHolder(
+      { ...this.#parts, options },
+      user,
+      this.idleSessions,
+    );
     if (holder.session?.user !== undefined) return undefined;
     running.phase = "connecting";
     const answers = await holder.prepare(first, secrets.password ?? "", running.abort.signal);
-    this.#slot.assertUsable();
+    this.requests.assertUsable();
     running.phase = "sent";
     return answers;
   }
@@ -442,8 +447,8 @@ export class NeonConnection extends HealthChecks implements Connection {
   /** Marks the connection as broken. Rejects the running statement, or calls `onLost` if the connection was idle. */
   #fail(failure: Failure): void {
     if (!this.usable) return;
-    const wasIdle = this.#slot.running === undefined;
-    this.#slot.end(failure);
+    const wasIdle = this.requests.running === undefined;
+    this.requests.end(failure);
     this.#holder?.destroy(false);
     if (wasIdle) this.onLost?.();
   }

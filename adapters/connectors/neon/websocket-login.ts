@@ -92,7 +92,7 @@ async function logIn(
 ): Promise<WebSocketSession | undefined> {
   const { target, facts, deadline } = login;
   const slot = deadline.takeSlot("statement");
-  if (slot?.queued) await deadline.race(slot.queued);
+  if (slot?.queued) await deadline.awaitSlot(slot, true);
   let socket: DriverWebSocket | undefined;
   let session: WebSocketSession | undefined;
   const attempt = new Promise<WebSocketSession | undefined>((resolve, reject) => {

@@ -78,7 +78,7 @@ export class PlanetscaleConnection implements Connection {
   readonly #parts: PlanetscaleConnectionParts;
   #state: "open" | "closed" | "dead" = "open";
   #fatalFailure: Failure | undefined;
-  readonly #slot: RequestSlot;
+  readonly requests: RequestSlot;
   #isBusy = false;
   #session: unknown = null;
   /** The session's state right after the setup statements (`use @replica`). `undefined` if no setup has run. */
@@ -95,7 +95,7 @@ export class PlanetscaleConnection implements Connection {
 
   constructor(parts: PlanetscaleConnectionParts) {
     this.#parts = parts;
-    this.#slot = new RequestSlot(parts.slots);
+    this.requests = new RequestSlot(parts.slots);
   }
 
   get usable(): boolean {
@@ -174,7 +174,7 @@ export class PlanetscaleConnection implements Connection {
 
   destroy(): void {
     if (this.#state === "dead") return;
-    const phase = this.#slot.running?.phase ?? "connecting";
+    const phase = this.requests.running?.phase ?? "connecting";
     this.#markBroken(
       connectionFailure("CONNECTION_DESTROYED", phase, "The client aborted the request"),
     );
@@ -339,7 +339,7 @@ export class PlanetscaleConnection implements Connection {
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
     const { limit, isBackground = false, hasValues = false, exchange } = options;
     const request = { query, session: this.#session, limit, isBackground, exchange };
-    const { session, error, result } = await execute(this.#parts.target, this.#slot, request);
+    const { session, error, result } = await execute(this.#parts.target, this.requests, request);
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
@@ -370,7 +370,7 @@ export class PlanetscaleConnection implements Connection {
     const leftOpen = this.#state === "open" && this.#transaction === "open";
     this.#state = "dead";
     this.#fatalFailure = failure;
-    this.#slot.destroy(failure);
+    this.requests.destroy(failure);
     if (!leftOpen) return;
     // An abandoned transaction would otherwise hold its locks until Vitess's timeout of 20 s.
     const rollback = this.#rollBack();

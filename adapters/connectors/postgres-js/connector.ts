@@ -94,7 +94,7 @@ function connectTo(given: PostgresJsTarget): Connector["connect"] {
       const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);
       const target = await withPassword({ ...given, url }, deadline);
       slot = deadline.takeSlot("socket", address);
-      if (slot?.queued) await deadline.race(slot.queued);
+      if (slot?.queued) await deadline.awaitSlot(slot);
       connection = new PostgresJsConnection({
         onConnectEnded: slot && (() => slot?.release()),
         target,

@@ -42,16 +42,16 @@ export class RemoteConnection implements Connection {
   readonly toldRole = undefined;
   readonly #target: RemoteTarget;
   readonly #remoteRole: RemoteRole;
-  readonly #slot: RequestSlot;
+  readonly requests: RequestSlot;
 
   constructor(target: RemoteTarget, remoteRole: RemoteRole, slots: ConnectSlots | undefined) {
-    this.#slot = new RequestSlot(slots);
+    this.requests = new RequestSlot(slots);
     this.#target = target;
     this.#remoteRole = remoteRole;
   }
 
   get usable(): boolean {
-    return this.#slot.usable;
+    return this.requests.usable;
   }
 
   run<R = Row>(
@@ -111,11 +111,11 @@ export class RemoteConnection implements Connection {
 
   /** Aborts the request in flight, which makes the HTTP API cancel its statement. */
   destroy(): void {
-    this.#slot.destroy();
+    this.requests.destroy();
   }
 
   close(): Promise<void> {
-    this.#slot.close();
+    this.requests.close();
     return Promise.resolve();
   }
 
@@ -145,7 +145,7 @@ export class RemoteConnection implements Connection {
 
   /** Sends the request that `prepare` builds, and decodes the response with `read`. Rejects if either one throws. */
   #start<T>(prepare: () => RemoteRequest, read: (json: unknown) => T): Promise<T> {
-    return this.#slot.start(
+    return this.requests.start(
       prepare,
       (request, running) => sendRequest(this.#target, request, running).then(read),
     );

@@ -4,7 +4,11 @@
  * @module
  */
 
-import type { ConnectSlots } from "../../../src/ports/connect-slots.ts";
+import type {
+  ConnectSlot,
+  ConnectSlots,
+  RequestProgress,
+} from "../../../src/ports/connect-slots.ts";
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import {
   alreadyEndedFailure,
@@ -18,22 +22,47 @@ import { noResponse } from "./no-response.ts";
 export interface RunningRequest {
   /** `connecting` while the sender waits for something else, such as credentials: nothing has been sent yet. */
   phase: FailurePhase;
+  /** Whether a fetch has begun that may have run the statement. Kept only where there are slots. */
+  hasFetched: boolean;
   readonly abort: AbortController;
   readonly slots: ConnectSlots | undefined;
   readonly reject: (failure: Failure) => void;
 }
 
 /** Runs one request at a time, until a failure breaks the connection or it is closed. */
-export class RequestSlot {
+export class RequestSlot implements RequestProgress {
   running: RunningRequest | undefined;
   usable = true;
   /** The failure that ended the connection, reported to later calls. `undefined` after a normal close. */
   endedBy: Failure | undefined;
-  readonly #slots: ConnectSlots | undefined;
+  slotAt: number = -Infinity;
+  /** For the fetches and WebSockets of its requests. */
+  readonly slots: ConnectSlots | undefined;
 
   /** @param slots those of `connect`'s options, for the requests' fetches */
   constructor(slots: ConnectSlots | undefined) {
-    this.#slots = slots;
+    this.slots = slots && { take: (use) => this.#follow(slots.take(use)) };
+  }
+
+  get isUnsent(): boolean {
+    return this.running?.phase === "connecting";
+  }
+
+  /** A statement is unsent while its fetch waits for a slot, but not while a later fetch of its request does. */
+  #follow(slot: ConnectSlot): ConnectSlot {
+    const { running } = this;
+    if (running === undefined) return slot;
+    const { phase, hasFetched } = running;
+    running.hasFetched = phase !== "connecting";
+    if (slot.queued === undefined) return slot;
+    this.slotAt = Infinity;
+    if (!hasFetched) running.phase = "connecting";
+    // This is the promise's first callback, so it runs before the fetch begins.
+    void slot.queued.then(() => {
+      this.slotAt = slot.since;
+      running.phase = phase;
+    });
+    return slot;
   }
 
   /**
@@ -50,7 +79,13 @@ export class RequestSlot {
       if (this.running !== undefined) throw busy();
       const request = encoded(encode);
       const abort = new AbortController();
-      const running = this.running = { phase: "sent", abort, slots: this.#slots, reject };
+      const running = this.running = {
+        phase: "sent",
+        hasFetched: false,
+        abort,
+        slots: this.slots,
+        reject,
+      };
       send(request, running).then((answer) => {
         this.running = undefined;
         resolve(answer);

@@ -50,7 +50,6 @@ async function fetchInSlot(request: ApiRequest, slot: ConnectSlot): Promise<Resp
     if (slot.queued && !signal.aborted) {
       await Promise.race([slot.queued, new Promise<void>((resolve) => stopWaiting = resolve)]);
     }
-    signal.throwIfAborted();
     return await fetchNow(request);
   } finally {
     signal.removeEventListener("abort", abandon);
@@ -60,6 +59,8 @@ async function fetchInSlot(request: ApiRequest, slot: ConnectSlot): Promise<Resp
 
 function fetchNow(request: ApiRequest): Promise<Response> {
   const { url, headers, body, signal, isBackground } = request;
+  // The call may have been reported as unsent, and the application's own `fetch` may ignore the signal.
+  if (signal.aborted) throw signal.reason;
   // workerd's `fetch` throws if it is called as a method of another object.
   const send = (request.fetch ?? fetch) as typeof fetch;
   return send(cacheBustedUrl(url), {

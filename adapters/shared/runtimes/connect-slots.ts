@@ -9,7 +9,7 @@
 
 import type { ConnectSlot, ConnectSlotsOf } from "../../../src/ports/connect-slots.ts";
 import type { Clock, Runtime } from "../../../src/ports/runtime.ts";
-import { MAX_PENDING, mayBegin, type Pending, PENDING_MS, type Wanted } from "./connect-limit.ts";
+import { mayBegin, type Pending, PENDING_MS, type Wanted } from "./connect-limit.ts";
 
 /** The most scopes that are listed. Each of another request costs a new scope an exception, some 20 µs (our choice). */
 const MAX_LISTED = 64;
@@ -38,9 +38,6 @@ export function limitConnects(
         // A critical section would wait in vain for a slot from before it, which the platform frees by itself.
         if (slot.queued) ifHeldUp?.(() => slot.begin());
         return slot;
-      },
-      get isFull() {
-        return [...scope.pending].filter(({ server }) => server === id).length >= MAX_PENDING;
       },
     });
   };
@@ -108,11 +105,13 @@ class Slot implements ConnectSlot, Pending {
   #resume: (() => void) | undefined;
   #isReleased = false;
   #queuedAt: readonly Scope[] = [];
+  readonly #askedAt: number;
 
   constructor(scope: Scope, wanted: Wanted) {
     this.#scope = scope;
     this.#wanted = wanted;
     this.server = wanted.server;
+    this.#askedAt = scope.isolate.clock.now();
     if (this.#mayBegin()) this.#hold();
     else this.queued = new Promise((resolve) => this.#resume = resolve);
   }
@@ -120,6 +119,12 @@ class Slot implements ConnectSlot, Pending {
   /** Whether it may stay pending after its scope has ended. */
   get mayLinger(): boolean {
     return this.#wanted.use === "socket" || this.isAbandoned;
+  }
+
+  get isBehindSilence(): boolean {
+    return this.#queuedAt.flatMap(({ pending }) => [...pending]).some((one) =>
+      one.server === this.server && one.#wanted.use === "socket" && one.since <= this.#askedAt
+    );
   }
 
   /** Ends its wait, whatever the limit says. */
@@ -137,7 +142,9 @@ class Slot implements ConnectSlot, Pending {
     this.#isReleased = true;
     this.#leaveQueue();
     this.#scope.remove(this);
-    for (const next of this.#scope.waiting) {
+    // Behind the statements that wait for a silent server, a health check would never find it silent.
+    const checks = [...this.#scope.waiting].filter((one) => one.#wanted.use === "check");
+    for (const next of new Set([...checks, ...this.#scope.waiting])) {
       if (next.#mayBegin()) next.begin();
     }
   }

@@ -92,7 +92,7 @@ export class SilenceWatcher {
     else if (this.finding === "slow") this.#found = isReported ? "reported" : "overdue";
     this.#foundAfter = this.#heardAt();
     // Thousands of calls may wait in a queue: the longer they do, the rarer they are assessed.
-    const pauseMs = Math.max(SILENCE_POLL_MS, timer.ranMs(now) / 4);
+    const pauseMs = Math.max(SILENCE_POLL_MS, timer.elapsedMs(now) / 4);
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }
 
@@ -179,7 +179,7 @@ export class SilenceWatcher {
 
   /** For how long the attempt has had no sign of life from its endpoint. */
   #quietMs(now: number): number {
-    return Math.min(this.#attempt.timer.ranMs(now), this.#awakeMs(this.#heardAt(), now));
+    return Math.min(this.#attempt.timer.elapsedMs(now), this.#awakeMs(this.#heardAt(), now));
   }
 
   /** The time since then in which this process was not blocked. */

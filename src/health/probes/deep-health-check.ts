@@ -15,12 +15,14 @@ import { rescore } from "../circuit-breaker.ts";
 import { emitWarnings } from "../health-state.ts";
 import { checksFollowCalls } from "../checks-after-calls.ts";
 import { isMonitored } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../../async/wait.ts";
+import type { Bound } from "../../async/wait.ts";
+import { withCheckTimeout } from "./check-timeout.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";
 
 /**
  * Runs the checks that the connector offers, each within its time limit, and records the results.
- * Resolves to the check that failed. A connection that did not answer in time is cut.
+ * Resolves to the check that failed. A connection that did not answer in time is cut. Rejects if a
+ * question got no slot, which says nothing about the endpoint.
  */
 export async function runDeepHealthCheck(
   { scope: { client }, endpoint }: {
@@ -67,9 +69,10 @@ async function checkTransaction(
 ): Promise<Check | undefined> {
   if (connection.rehearse === undefined) return undefined;
   try {
-    const { writable } = await withTimeout(connection.rehearse(known), bound);
+    const { writable } = await withCheckTimeout(connection, connection.rehearse(known), bound);
     endpoint.canTransact = writable || known.role !== "primary";
-  } catch {
+  } catch (thrown) {
+    if (connection.requests?.slotAt === Infinity) throw thrown;
     endpoint.canTransact = false;
     // The connection may still be busy with the check that ran out of time.
     connection.destroy();
@@ -85,9 +88,10 @@ async function readVitals(
 ): Promise<Check | undefined> {
   if (connection.measure === undefined) return undefined;
   try {
-    endpoint.vitals = await withTimeout(connection.measure(known), bound);
+    endpoint.vitals = await withCheckTimeout(connection, connection.measure(known), bound);
     return undefined;
-  } catch {
+  } catch (thrown) {
+    if (connection.requests?.slotAt === Infinity) throw thrown;
     endpoint.vitals = {};
     connection.destroy();
     return "performance";

@@ -26,12 +26,13 @@ import { nextFree } from "../../pool/next-free.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
-import { type Bound, boundOf, pollWhile, withTimeout } from "../../async/wait.ts";
+import { type Bound, boundOf, pollWhile } from "../../async/wait.ts";
 import { detailsOfFailure } from "../../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../../topology/role-check.ts";
 import { recordError } from "../unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
+import { withCheckTimeout } from "./check-timeout.ts";
 import { borrowFirst } from "./first-login.ts";
 import { SLOWER } from "../../topology/rules/silence-limits.ts";
 import { answeredCallAt } from "../../topology/last-answer.ts";
@@ -138,9 +139,8 @@ async function ask(run: ProbeRun): Promise<ProbeResult> {
 }
 
 /** Waits while a probe's fetch would be queued, and resolves to whether that has ended. `undefined`: it would not be. */
-function awaitFetchQueue({ scope, endpoint, startedAt }: ProbeRun): Promise<boolean> | undefined {
-  const isQueued = (): boolean =>
-    scope.queuesFetches === true || scope.poolOf(endpoint).slots?.isFull === true;
+function awaitFetchQueue({ scope, startedAt }: ProbeRun): Promise<boolean> | undefined {
+  const isQueued = (): boolean => scope.queuesFetches === true;
   if (!isQueued()) return undefined;
   // New calls of a Durable Object can keep the queue full for ever.
   const limitAt = startedAt + scope.client.settings.execution.timeout.queryMs;
@@ -321,12 +321,14 @@ async function runChecks(
   const atLogin = lease ? undefined : connection.loginReport;
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
-  const inspection = atLogin?.report ?? await withTimeout(
+  const inspection = atLogin?.report ?? await withCheckTimeout(
+    connection,
     connection.inspect(how === "full"),
     bound,
     () => noAnswer(endpoint.id, limitMs),
   );
-  const elapsedMs = atLogin?.elapsedMs ?? clock.now() - askedAt;
+  const sentAt = Math.max(askedAt, connection.requests?.slotAt ?? askedAt);
+  const elapsedMs = atLogin?.elapsedMs ?? clock.now() - sentAt;
   const report = noteReport(client, endpoint, { report: inspection, elapsedMs });
   // The first calls of a process wait for this report, and would wait for the deep check too.
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&

@@ -38,7 +38,7 @@ export async function openSocket(
   if (address.tls.on) refuseIgnoredOptions(address.tls.options);
   deadline.onProgress();
   const slot = deadline.takeSlot("socket", `${address.host}:${address.port}`);
-  if (slot?.queued) await deadline.race(slot.queued);
+  if (slot?.queued) await deadline.awaitSlot(slot);
   const socket = dialIn(slot, address);
   let isConnected = false;
   // A socket without a listener for `error` ends the process.

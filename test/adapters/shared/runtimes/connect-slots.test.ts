@@ -113,8 +113,11 @@ describe("a lost host", () => {
 describe("fetches", () => {
   test("to a lone server are five, and its health check waits for one of them", () => {
     const [lone] = endpoints(1);
-    expect(begun(take(lone, "statement", 10))).toBe(5);
-    expect([lone!.isFull, begun(take(lone, "check", 1))]).toEqual([true, 0]);
+    const statements = take(lone, "statement", 10), check = lone!.take("check");
+    expect([begun(statements), begun([check])]).toEqual([5, 0]);
+    now = 100;
+    statements[0]!.release();
+    expect([check.since, statements[5]!.since], "it goes before the statements").toEqual([100, 0]);
   });
 
   test("to one of several servers are four, beside its health check and another server's statement", () => {
