@@ -6,7 +6,7 @@
  */
 
 import { isCold, queued } from "../pool/rules/permits.ts";
-import { POOL_CLOSED, QUEUE_FULL, SLOTS_TAKEN, usageOf } from "../pool/pool-failure.ts";
+import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
 import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
@@ -17,6 +17,7 @@ import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";
 import { Failure } from "../model/failure.ts";
+import { SLOTS_TAKEN } from "../ports/connect-slots.ts";
 import type { Connection } from "../ports/connector.ts";
 import { sendText } from "../pool/send.ts";
 import { reportAfterProbe } from "./attribute-failure.ts";

@@ -5,13 +5,7 @@
  */
 
 import { type Permits, queued } from "./rules/permits.ts";
-import {
-  Failure,
-  type FailureFacts,
-  type FailurePhase,
-  messageOf,
-  REQUEST_LIMIT,
-} from "../model/failure.ts";
+import { Failure, type FailureFacts, type FailurePhase, messageOf } from "../model/failure.ts";
 
 /** The code of a failure because the queue is full. */
 export const QUEUE_FULL = "QUEUE_FULL";
@@ -25,22 +19,6 @@ export const ACQUIRE_TIMEOUT = "ACQUIRE_TIMEOUT";
  */
 export function noFirstConnection(afterMs: number): Failure {
   return networkFailure("connecting", `No connection within ${afterMs} ms`, "CONNECT_TIMEOUT");
-}
-
-/** The reason of a wait for a slot (`ports/connect-slots.ts`). */
-export const SLOTS_TAKEN =
-  "other connects and HTTP statements of this request take all that Cloudflare allows at once";
-
-/** A connect or a health check has not begun in time. That says nothing about the endpoint. */
-export function noSlot(): Failure {
-  const message = `Nothing was sent, because ${SLOTS_TAKEN}. Send less at once`;
-  return new Failure({
-    origin: "client",
-    phase: "connecting",
-    code: REQUEST_LIMIT,
-    message,
-    connection: "broken",
-  });
 }
 
 /** The pool is closed for every caller. */

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { Failure, REQUEST_LIMIT } from "../model/failure.ts";
+
 /**
  * @internal A TCP connect, which cannot be cancelled; or a fetch or WebSocket for a statement, for a health check, or for a
  * transaction that is open.
@@ -41,3 +43,19 @@ export interface RequestProgress {
 
 /** @internal Gives the slots for each endpoint of a client. */
 export type ConnectSlotsOf = (id: string, endpoints: { readonly size: number }) => ConnectSlots;
+
+/** @internal The reason of a wait for a slot. */
+export const SLOTS_TAKEN =
+  "other connects and HTTP statements of this request take all that Cloudflare allows at once";
+
+/** @internal A connect or a health check has not begun in time. That says nothing about the endpoint. */
+export function noSlot(): Failure {
+  const message = `Nothing was sent, because ${SLOTS_TAKEN}. Send less at once`;
+  return new Failure({
+    origin: "client",
+    phase: "connecting",
+    code: REQUEST_LIMIT,
+    message,
+    connection: "broken",
+  });
+}

@@ -299,17 +299,16 @@ export class PlanetscaleConnection implements Connection {
   /** Finds out what an error in a response means for the transaction. Returns the failure to report. */
   #afterRejection(
     failure: Failure,
-    { text, step, sent, mayWrite }: SentStatement,
+    statement: SentStatement,
   ): Failure {
+    const { step, sent, mayWrite } = statement;
     const { inTransaction, awaitsRollback, hasPartialCommit } = stateOf(this.#session);
     const { kind, executed, isThere } = classifyFailure(failure, "mysql");
     const isOpen = this.#transaction === "open";
     const isOfStatement = kind === "statement" || kind === "cancelled";
     // One shard has refused, while others may have committed their part.
-    const spansShards = isOpen
-      ? step === "commits" && sent.shards !== 1
-      : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
-    const isPartlyRefused = spansShards && executed === "no" && !isOfStatement &&
+    const isPartlyRefused = commitsOnShards(statement, isOpen) && executed === "no" &&
+      !isOfStatement &&
       kind !== "conflict";
     const isInside = isOpen || inTransaction;
     const isHidden = mayWrite && commits(step, isInside) && mayHideEarlierTry(failure.message);
@@ -385,6 +384,13 @@ export class PlanetscaleConnection implements Connection {
     if (this.#adopted) this.#adopted.rollback = rollback;
     await rollback;
   }
+}
+
+/** Whether the statement may commit on several shards, one after the other. */
+function commitsOnShards({ text, step, sent }: SentStatement, isOpen: boolean): boolean {
+  return isOpen
+    ? step === "commits" && sent.shards !== 1
+    : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
 }
 
 function toFailure(error: unknown): Failure {

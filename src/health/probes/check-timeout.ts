@@ -6,7 +6,7 @@
  */
 
 import { type Bound, withTimeout } from "../../async/wait.ts";
-import { noSlot } from "../../pool/pool-failure.ts";
+import { noSlot } from "../../ports/connect-slots.ts";
 import type { Connection } from "../../ports/connector.ts";
 
 /** After so long a check gives up its wait for a slot, without a result: a statement's default timeout (our choice). */

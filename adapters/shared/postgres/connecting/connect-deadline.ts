@@ -4,9 +4,13 @@
  * @module
  */
 
-import type { ConnectSlot, ConnectSlots, SlotUse } from "../../../../src/ports/connect-slots.ts";
+import {
+  type ConnectSlot,
+  type ConnectSlots,
+  noSlot,
+  type SlotUse,
+} from "../../../../src/ports/connect-slots.ts";
 import type { Failure } from "../../../../src/model/failure.ts";
-import { noSlot } from "../../../../src/pool/pool-failure.ts";
 import type { ConnectOptions } from "../../../../src/ports/connector.ts";
 import { connectFailure, silentFailure } from "../protocol/failure.ts";
 import { runtimeHere } from "../../runtimes/here.ts";

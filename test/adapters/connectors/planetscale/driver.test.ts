@@ -6,8 +6,9 @@ import * as v1 from "@planetscale/database";
 import * as v2 from "planetscale-database-2";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Double, READER, startDouble } from "./double.ts";
-import { cloudflarePage } from "./faults.ts";
+import { cloudflarePage, vitessError } from "./faults.ts";
 import { integer, type MysqlPair, startMysql, whyNoMysql } from "./mysql.ts";
+import { REFUSALS } from "./vttablet.ts";
 
 /** What both versions take: a complete statement. */
 interface Executor {
@@ -91,6 +92,16 @@ describe.skipIf(missing)(`@planetscale/database against the double ${missing ?? 
       await connection.refresh();
       expect((await connection.execute("select 1 as one")).rows)
         .toEqual([{ one: integer(1) }]);
+    });
+
+    test("after a change of primary, a session is refused until it sends ROLLBACK", async () => {
+      const connection = connect({ url: double.url() });
+      await connection.execute("begin");
+      double.fault({ ...vitessError(REFUSALS.inTransaction, /^select/), times: 1 });
+      await expect(connection.execute("select 1")).rejects.toThrow("VT15001");
+      await expect(connection.execute("select 1")).rejects.toThrow("VT09032");
+      await connection.execute("rollback");
+      await connection.execute("select 1");
     });
 
     test("a reader's password leads to the replica", async () => {

@@ -305,16 +305,6 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       });
     });
 
-    test("the driver itself is refused after a change of primary, until it sends ROLLBACK", async () => {
-      const connection = driver.connect(config());
-      await connection.execute("begin");
-      ground.double.fault({ ...vitessError(REFUSALS.inTransaction, /^insert/), times: 1 });
-      await errorOf(connection.execute(INSERT));
-      expect((await errorOf(connection.execute("select 1"))).message).toContain("VT09032");
-      await connection.execute("rollback");
-      await connection.execute("select 1");
-    });
-
     test("a transaction whose error was caught does not commit, and one can follow it", async () => {
       const connection = connect();
       ground.double.fault(DEADLOCK);
