@@ -78,7 +78,7 @@ export class PlanetscaleConnection implements Connection {
   readonly #parts: PlanetscaleConnectionParts;
   #state: "open" | "closed" | "dead" = "open";
   #fatalFailure: Failure | undefined;
-  readonly #slot: RequestSlot;
+  readonly requests: RequestSlot;
   #isBusy = false;
   #session: unknown = null;
   /** The session's state right after the setup statements (`use @replica`). `undefined` if no setup has run. */
@@ -95,7 +95,7 @@ export class PlanetscaleConnection implements Connection {
 
   constructor(parts: PlanetscaleConnectionParts) {
     this.#parts = parts;
-    this.#slot = new RequestSlot(parts.slots);
+    this.requests = new RequestSlot(parts.slots);
   }
 
   get usable(): boolean {
@@ -174,7 +174,7 @@ export class PlanetscaleConnection implements Connection {
 
   destroy(): void {
     if (this.#state === "dead") return;
-    const phase = this.#slot.running?.phase ?? "connecting";
+    const phase = this.requests.running?.phase ?? "connecting";
     this.#markBroken(
       connectionFailure("CONNECTION_DESTROYED", phase, "The client aborted the request"),
     );
@@ -299,23 +299,24 @@ export class PlanetscaleConnection implements Connection {
   /** Finds out what an error in a response means for the transaction. Returns the failure to report. */
   #afterRejection(
     failure: Failure,
-    { text, step, sent, mayWrite }: SentStatement,
+    statement: SentStatement,
   ): Failure {
-    const { inTransaction, hasPartialCommit } = stateOf(this.#session);
+    const { step, sent, mayWrite } = statement;
+    const { inTransaction, awaitsRollback, hasPartialCommit } = stateOf(this.#session);
     const { kind, executed, isThere } = classifyFailure(failure, "mysql");
     const isOpen = this.#transaction === "open";
     const isOfStatement = kind === "statement" || kind === "cancelled";
     // One shard has refused, while others may have committed their part.
-    const spansShards = isOpen
-      ? step === "commits" && sent.shards !== 1
-      : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
-    const isPartlyRefused = spansShards && executed === "no" && !isOfStatement &&
+    const isPartlyRefused = commitsOnShards(statement, isOpen) && executed === "no" &&
+      !isOfStatement &&
       kind !== "conflict";
     const isInside = isOpen || inTransaction;
     const isHidden = mayWrite && commits(step, isInside) && mayHideEarlierTry(failure.message);
     if (hasPartialCommit || isPartlyRefused || isHidden) {
       return broken(failure, { code: "UNAVAILABLE", phase: "answering" });
     }
+    // The transaction counts as open, so that the end of the connection sends the ROLLBACK.
+    if (awaitsRollback) return broken(failure, {});
     // A BEGIN leaves nothing behind, so another connection may send it again.
     if (step === "begins" && !isOpen && kind === "disconnected") return broken(failure, {});
     // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).
@@ -337,7 +338,7 @@ export class PlanetscaleConnection implements Connection {
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
     const { limit, isBackground = false, hasValues = false, exchange } = options;
     const request = { query, session: this.#session, limit, isBackground, exchange };
-    const { session, error, result } = await execute(this.#parts.target, this.#slot, request);
+    const { session, error, result } = await execute(this.#parts.target, this.requests, request);
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
@@ -368,7 +369,7 @@ export class PlanetscaleConnection implements Connection {
     const leftOpen = this.#state === "open" && this.#transaction === "open";
     this.#state = "dead";
     this.#fatalFailure = failure;
-    this.#slot.destroy(failure);
+    this.requests.destroy(failure);
     if (!leftOpen) return;
     // An abandoned transaction would otherwise hold its locks until Vitess's timeout of 20 s.
     const rollback = this.#rollBack();
@@ -383,6 +384,13 @@ export class PlanetscaleConnection implements Connection {
     if (this.#adopted) this.#adopted.rollback = rollback;
     await rollback;
   }
+}
+
+/** Whether the statement may commit on several shards, one after the other. */
+function commitsOnShards({ text, step, sent }: SentStatement, isOpen: boolean): boolean {
+  return isOpen
+    ? step === "commits" && sent.shards !== 1
+    : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
 }
 
 function toFailure(error: unknown): Failure {
