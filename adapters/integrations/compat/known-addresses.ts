@@ -1,5 +1,5 @@
 /**
- * A new client takes a refused connection for a wrong address, and fails at once. Programs call `postgres(url)` and
+ * A new client fails at once at a server on loopback that is off, and at an unknown name. Programs call `postgres(url)` and
  * `neon(url)` in every request, so the process remembers where a server has answered, and later clients wait there.
  *
  * @module
