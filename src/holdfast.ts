@@ -14,6 +14,7 @@ import type { IsolationCommand, IsolationResult } from "./sharing/operator-isola
 import { startBackgroundTasks, startForEndpoint } from "./client/background-tasks.ts";
 import { inCallerScope, inScope, scopeOfRequest, sourceOfClient } from "./client/open-scope.ts";
 import { CurrentSession } from "./dispatch/current-session.ts";
+import { mayReadStale } from "./dispatch/stale-reads.ts";
 import { openForVisitor, SessionOpener } from "./dispatch/session-opener.ts";
 import { isolate } from "./health/record-attempt.ts";
 import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
@@ -241,7 +242,7 @@ export class Holdfast implements AsyncDisposable {
    * Runs `work` in a new session. Within `work` and all asynchronous tasks that it starts, the calls of this client and
    * of every ORM on it belong to that session: they use its defaults and see its writes. A nested `withSession` and the
    * outer session see each other's writes, unless the nested call has a `bookmark`. A `signal` applies until `work`
-   * settles. A stream that `work` returns keeps the role and the settings. With `cookies`, such as `cookies()` of
+   * settles. A stream that `work` returns keeps the role and the settings, and sees the writes. With `cookies`, such as `cookies()` of
    * Next.js, the session also sees the writes of the visitor's earlier requests.
    *
    * @throws the errors of `work` and `session()`, or a {@link UsageError} in a runtime without `AsyncLocalStorage`
@@ -270,6 +271,11 @@ export class Holdfast implements AsyncDisposable {
    */
   get "~sessionOfTools"(): Session {
     return this.#scoped.get() ?? (this.#ofTools ??= this.session());
+  }
+
+  /** @internal Whether a visitor's next request needs a bookmark to see the writes of a session with these options. */
+  "~needsBookmarks"(options: Pick<SessionOptions, "readPreference">): boolean {
+    return this.#has.readYourWrites !== undefined && mayReadStale(this.#client, options);
   }
 
   /** @internal A session with the bookmark of an HTTP request, which is ignored if it is invalid. */

@@ -4,6 +4,9 @@
  * @module
  */
 
+import { JUST_WRITTEN } from "../options/bookmark.ts";
+import type { Bookmarks } from "./bookmarks.ts";
+
 export const BOOKMARK_COOKIE = "__Host-holdfast-bookmark";
 /** The cookie's lifetime in seconds. Any usable replica is assumed to have replayed the write within this time. */
 const MAX_AGE_S = 3_600;
@@ -17,12 +20,13 @@ export function cookieMaxAge(bookmark: string, carried: string | undefined): num
   return bookmark === carried ? undefined : MAX_AGE_S;
 }
 
-/** The member of the public class `Session` that is used here. */
+/** The members of the public class `Session` that are used here. */
 export interface BookmarkSource {
+  readonly "~parts": { readonly bookmarks: Bookmarks | undefined };
   "~bookmarkIfAvailable"(withinMs: number): Promise<string | undefined>;
 }
 
-/** How long a response waits for its bookmark (our choice). After this time it is sent without the bookmark. */
+/** How long a response waits for its bookmark (our choice). After this time it is sent without the position. */
 const BOOKMARK_MS = 1_000;
 
 /**
@@ -31,4 +35,13 @@ const BOOKMARK_MS = 1_000;
  */
 export function bookmarkSoon(session: BookmarkSource): Promise<string | undefined> {
   return session["~bookmarkIfAvailable"](BOOKMARK_MS).catch(() => undefined);
+}
+
+/**
+ * The bookmark for the cookie of a session that has written. If the primary does not report its position, the bookmark
+ * only marks a recent write, which sends the visitor's next reads to the primary. Never rejects.
+ */
+export async function cookieBookmark(session: BookmarkSource): Promise<string | undefined> {
+  return await bookmarkSoon(session) ??
+    await session["~parts"].bookmarks?.issue(JUST_WRITTEN).catch(() => undefined);
 }

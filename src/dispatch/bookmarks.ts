@@ -147,7 +147,7 @@ export class Bookmarks {
       else if (mayDefer && isUndecided(scope, says)) return;
       else {
         startBackgroundTasks(scope.client);
-        const hasPositions = await checkBookmark(scope, says);
+        const hasPositions = await checkBookmark(scope, says, isOptional);
         this.own.take(says, writtenBy(scope, says));
         if (!hasPositions) this.own.takeUnplaced();
       }
@@ -192,7 +192,11 @@ export class Bookmarks {
     const bookmark = this.own.isEmpty
       ? this.#handed?.says
       : await this.own.bookmark() ?? JUST_WRITTEN;
-    if (bookmark === undefined) return undefined;
+    return bookmark && await this.issue(bookmark);
+  }
+
+  /** The text of a bookmark, with its signature. */
+  async issue(bookmark: HandedBookmark["says"]): Promise<string> {
     const text = writeBookmark(bookmark);
     this.#issued = text;
     const [signer] = this.#signers;

@@ -62,6 +62,7 @@ export interface ReadYourWrites extends Capability {
   readonly name: "readYourWrites";
   readonly Bookmarks: typeof Bookmarks;
   readonly runWithCookies: typeof runWithCookies;
+  readonly readIn: typeof readIn;
 }
 
 /** The functions of a session's role and settings. */

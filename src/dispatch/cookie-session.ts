@@ -8,8 +8,8 @@ import type { SessionOptions } from "../options/call.ts";
 import { checkCookieJar, type CookieJar } from "../options/cookie-jar.ts";
 import {
   BOOKMARK_COOKIE,
-  bookmarkSoon,
   type BookmarkSource,
+  cookieBookmark,
   cookieMaxAge,
 } from "./bookmark-cookie.ts";
 import type { CurrentSession, ScopedSession } from "./current-session.ts";
@@ -38,7 +38,7 @@ export async function runWithCookies<S extends ScopedSession<S> & BookmarkSource
     if (bookmarks?.own.hasWritten) {
       // A concurrent session has set the cookie, and an earlier position must not replace its one.
       if (bookmarkIn(jar) !== carried) bookmarks.own.expireBookmark();
-      const bookmark = await bookmarkSoon(session["~withoutSignal"]());
+      const bookmark = await cookieBookmark(session["~withoutSignal"]());
       const isDropped = bookmark !== undefined && !await trySetCookie(jar, bookmark);
       if (isDropped && !bookmarks.isCarried && !scoped.hasWarned) {
         scoped.hasWarned = true;

@@ -15,6 +15,7 @@ import type { Call } from "../call/prepare-operation.ts";
 import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { Result } from "../model/result.ts";
 import type { SessionTerms } from "../options/call.ts";
+import { mayReadStale } from "./stale-reads.ts";
 import type { SessionReads } from "./session-reads.ts";
 import type { ClientState, IoScope, ScopeSource } from "../client/client-state.ts";
 
@@ -34,7 +35,7 @@ interface Frame<S> {
 }
 
 /** Whether a call has other rights in the session than outside. */
-function hasIdentity(terms: SessionTerms | undefined): boolean {
+export function hasIdentity(terms: SessionTerms | undefined): boolean {
   return terms?.settings !== undefined || terms?.withoutTenant === true ||
     terms?.request?.tenantRefusal !== undefined;
 }
@@ -68,17 +69,23 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     return this.#local?.getStore()?.phase;
   }
 
-  /** A function that runs later work in `session`. `undefined`: that work has the same rights without. */
+  /** A function that runs later work in `session`. `undefined`: that work has the same rights and rows without. */
   keeping(session: S): (<T>(work: () => T) => T) | undefined {
-    return hasIdentity(session["~defaults"]) ? (work) => this.runAs(session, work) : undefined;
+    const { client, defaults, bookmarks } = session["~parts"];
+    const isNeeded = hasIdentity(defaults) ||
+      (bookmarks !== undefined && mayReadStale(client, defaults));
+    return isNeeded ? (work) => this.#resume(session, work) : undefined;
   }
 
   runAs<T>(session: S | undefined, work: () => T): T {
-    const terms = session?.["~defaults"];
-    if (!this.#local || !(hasIdentity(terms) || hasIdentity(this.get()?.["~defaults"]))) {
-      return work();
-    }
-    return this.#local.run({ session: session?.["~withoutSignal"]() }, this.#entering(terms, work));
+    const isNeeded = hasIdentity(session?.["~defaults"]) || hasIdentity(this.get()?.["~defaults"]);
+    return isNeeded ? this.#resume(session, work) : work();
+  }
+
+  #resume<T>(session: S | undefined, work: () => T): T {
+    if (!this.#local) return work();
+    const entered = this.#entering(session?.["~defaults"], work);
+    return this.#local.run({ session: session?.["~withoutSignal"]() }, entered);
   }
 
   close(): void {

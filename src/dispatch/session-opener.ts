@@ -64,7 +64,8 @@ export class SessionOpener<S extends ScopedSession<S> & BookmarkSource> {
     const run = this.#scoped.keeping(session);
     if (run === undefined) return result;
     const body = this.#root.client.runtime.bodyIn?.(run, result) as T | undefined; // of the same kind
-    return body ?? this.#has.sessionSettings?.readIn(run, result) ?? result;
+    const capability = this.#has.sessionSettings ?? this.#has.readYourWrites;
+    return body ?? capability?.readIn(run, result) ?? result;
   }
 }
 

@@ -89,6 +89,7 @@ export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
   runWithCookies,
+  readIn,
   callHooks: () => ({
     checkBookmark: missingBookmarkCheck,
     beforeStatement: awaitPosition,

@@ -485,6 +485,8 @@ export interface Connector {
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */
   readonly places?: boolean;
+  /** @internal What lies behind its address, and may answer a read with `RunOptions.mayBeOld`. */
+  readonly staleReads?: "replicas" | "cache" | undefined;
   /** The most parameters that it can send with one statement. @default as many as the database accepts */
   readonly maxParams?: number;
   /** The invalid options of this connector; empty or absent if there are none. */

@@ -49,9 +49,16 @@ export function isUndecided(scope: SessionScope, bookmark: Bookmark): boolean {
  * a former cluster, and an `UnavailableError` while only an older primary is found: that may be an old primary that came
  * back, and the session must neither write to it nor read from it. Also throws one if the primary does not answer: the caller
  * then waits for a primary as every call does.
+ *
+ * @param isOfVisitor it may be forged, or from before a restore, so it is also invalid if all servers deny its timeline
  */
-export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
+export async function checkBookmark(
+  scope: SessionScope,
+  bookmark: Bookmark,
+  isOfVisitor = false,
+): Promise<boolean> {
   if (isCurrent(scope, bookmark)) return true;
+  const startedAt = scope.client.runtime.clock.now();
   await scope.client.hooks.awaitSharedState?.(scope);
   const isReachable = await logInToPrimary(scope);
   if (isCurrent(scope, bookmark)) return true;
@@ -83,10 +90,26 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
       { kind: "unavailable" },
     );
   }
+  if (isOfVisitor && isDeniedByAll(scope, bookmark, startedAt)) {
+    throw new BookmarkError("No server has the bookmark's timeline");
+  }
   throw new OlderPrimaryError(
     `The bookmark is from a newer primary (${bookmark.timeline}) than the current one (${timeline}): nothing is read or written there`,
     { kind: "unavailable" },
   );
+}
+
+/**
+ * Whether every server has reported an older timeline than the bookmark's since `since`. A single address is no
+ * evidence: it may still lead to the old primary.
+ */
+function isDeniedByAll({ client }: SessionScope, bookmark: Bookmark, since: number): boolean {
+  const { members } = client.topology;
+  return members.length > 1 && members.every(({ said: lastReport }) => {
+    if (!lastReport || lastReport.at < since) return false;
+    const { generation = 0, timeline = generation } = lastReport.report;
+    return timeline < bookmark.timeline;
+  });
 }
 
 /** Why the bookmark will never be valid here; `undefined`: it may be. */

@@ -1,6 +1,7 @@
 /**
  * Keeps a session for a result that is produced while it is read. A server reads a stream outside the asynchronous
- * context of the code that has returned it, where a query would lack the role and the settings.
+ * context of the code that has returned it, where a query would lack the role and the settings, and miss the
+ * session's writes.
  *
  * @module
  */

@@ -7,11 +7,7 @@
 
 import type { Context, MiddlewareHandler, Next } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../../mod.ts";
-import {
-  bookmarkSoon,
-  carriedBy,
-  headerFor,
-} from "../../integrations/requests/bookmark-carrier.ts";
+import { carriedBy, headerFor } from "../../integrations/requests/bookmark-carrier.ts";
 import { Inspector } from "../../../src/ports/inspector.ts";
 import { responseWith } from "../../integrations/requests/exchange.ts";
 import { honoExchange, respond } from "../../integrations/requests/frameworks.ts";
@@ -66,7 +62,7 @@ const KEYS: readonly (keyof MiddlewareOptions)[] = [
  *
  * The usual way is `sessionPerRequest`, or `sessionMiddleware` after authentication. Use `holdfastMiddleware` in
  * Hono if you want `c.var.db`, or one timeout for all calls of a request. Unlike those two, it sets the bookmark
- * cookie by default. With a client from `createHoldfast()`, pass `{ scope: true }`, or `db` and its ORMs run outside
+ * cookie also with a single server. With a client from `createHoldfast()`, pass `{ scope: true }`, or `db` and its ORMs run outside
  * the session.
  *
  * @example
@@ -125,10 +121,9 @@ export function holdfastMiddleware(
     c.set("db", session);
     await (scope ? db["~scoped"]().run(session, next) : next());
     const run = scope && db["~scoped"]().keeping(session);
-    if (run && c.finalized) respond(c, withBodyIn(run, c.res));
-    if (carrier === "none") return;
-    const bookmark = await bookmarkSoon(session);
-    const header = bookmark && headerFor(bookmark, carrier, carried);
+    if (run && c.finalized) respond(c, withBodyIn(run, c.res, session));
+    if (carrier === "none" || (carrier === "cookie" && !session["~hasWritten"])) return;
+    const header = await headerFor(session, carrier, carried);
     if (!header) return;
     if (!c.finalized || c.res.status === 101) {
       return c.header(...header, { append: carrier === "cookie" });

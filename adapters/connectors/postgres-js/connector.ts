@@ -45,12 +45,15 @@ export function connectorOver(given: PostgresJsTarget): Connector {
   const problems = [...problemsOf(given)];
   const target = problems.length > 0 ? given : withProtection(given, problems);
   const serverAddress = problems.length > 0 ? undefined : serverAddressOf(target);
+  const isCached = problems.length === 0 && given.options.cached !== false &&
+    isBehindHyperdrive(given);
   return {
     name: "postgres-js",
     dialect: "postgres",
     transport: "socket",
     transactions: true,
     places: true,
+    staleReads: isCached ? "cache" : undefined,
     appliesSettings: true,
     types: target.options.types,
     parseRows: (stored, options) => {

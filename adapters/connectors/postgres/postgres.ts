@@ -107,6 +107,7 @@ export function connectorTo(
     streams: true,
     transactions: true,
     places: true,
+    staleReads: target.hyperdrive?.cached === true ? "cache" : undefined,
     appliesSettings: true,
     types: target.types,
     parseRows: (stored, options) => parseStoredRows(target, stored, options),

@@ -75,6 +75,7 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     mayNeedCaller: target.fetch !== undefined,
     transactions: false,
     batches: true,
+    staleReads: "replicas",
     valueOptions: () =>
       target.dialect === "mysql" ? {} : valueOptionsOf({ timestamp: target.timestamp }),
     problems,

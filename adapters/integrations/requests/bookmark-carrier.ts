@@ -5,18 +5,30 @@
  * @module
  */
 
-import { BOOKMARK_COOKIE, cookieMaxAge } from "../../../src/dispatch/bookmark-cookie.ts";
-
-export { bookmarkSoon } from "../../../src/dispatch/bookmark-cookie.ts";
+import {
+  BOOKMARK_COOKIE,
+  bookmarkSoon,
+  type BookmarkSource,
+  cookieBookmark,
+  cookieMaxAge,
+} from "../../../src/dispatch/bookmark-cookie.ts";
 
 /** Selects the cookie `__Host-holdfast-bookmark`, the header `holdfast-bookmark`, or no bookmark. */
 export type BookmarkCarrier = "cookie" | "header" | "none";
 
-/** Reads a header of a request. */
+/** Reads a header of a request or a response. */
 export type HeaderReader = (name: string) => string | null | undefined;
 
 /** A header to add to a response. `set-cookie` is appended; any other header replaces an existing value. */
 export type ResponseHeader = readonly [name: string, value: string];
+
+/**
+ * Fetches the header for a response, of which `headerOf` reads the other headers. Returns `undefined` immediately if the
+ * response needs none.
+ */
+export type HeaderSource = (
+  headerOf: HeaderReader | undefined,
+) => Promise<ResponseHeader | undefined> | undefined;
 
 const IN_COOKIES = /(?:^|[;,] ?)__Host-holdfast-bookmark=([^;,]*)/;
 
@@ -27,12 +39,17 @@ export function carriedBy(headerOf: HeaderReader, carrier: BookmarkCarrier): str
   return IN_COOKIES.exec(headerOf("cookie") ?? "")?.[1] || undefined;
 }
 
-/** Returns the response header for `bookmark`, or `undefined` if the request's cookie (`carried`) needs no update. */
-export function headerFor(
-  bookmark: string,
+/**
+ * Fetches the response header with the session's bookmark. `undefined`: there is no bookmark, or the request's cookie
+ * (`carried`) needs no update.
+ */
+export async function headerFor(
+  session: BookmarkSource,
   carrier: BookmarkCarrier,
   carried: string | undefined,
-): ResponseHeader | undefined {
+): Promise<ResponseHeader | undefined> {
+  const bookmark = await (carrier === "header" ? bookmarkSoon(session) : cookieBookmark(session));
+  if (bookmark === undefined) return undefined;
   if (carrier === "header") return [BOOKMARK_HEADER, bookmark];
   const maxAge = cookieMaxAge(bookmark, carried);
   if (maxAge === undefined) return undefined;
@@ -40,6 +57,18 @@ export function headerFor(
     "set-cookie",
     `${BOOKMARK_COOKIE}=${bookmark}; Max-Age=${maxAge}; Path=/; HttpOnly; Secure; SameSite=Lax`,
   ];
+}
+
+/**
+ * Whether a CDN may give the response to other visitors (RFC 9111, section 5.2.2). With a cookie it would either not
+ * store the response, or hand the cookie to everybody.
+ */
+export function isSharedCacheable(method: unknown, headerOf: HeaderReader | undefined): boolean {
+  if (method !== "GET" && method !== "HEAD") return false;
+  const control = headerOf?.("cache-control")?.toLowerCase() ?? "";
+  if (/private|no-store|no-cache/.test(control)) return false;
+  return /s-maxage=[1-9]/.test(control) ||
+    (control.includes("public") && /max-age=[1-9]/.test(control));
 }
 
 /** The header that carries a session's bookmark in requests and responses. */

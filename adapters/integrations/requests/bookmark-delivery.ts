@@ -6,15 +6,15 @@
 
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
-import type { ResponseHeader } from "./bookmark-carrier.ts";
+import type { HeaderSource } from "./bookmark-carrier.ts";
 import { dropsBookmark, isThrownResponse, warnOfDroppedBookmark } from "./dropped-bookmark.ts";
-import { isPlainResponse } from "./exchange.ts";
-import type { Exchange } from "./frameworks.ts";
+import { headersOf, isPlainResponse, takesHeader } from "./exchange.ts";
+import { type Exchange, fieldsOf } from "./frameworks.ts";
 import { h3EventIn, runH3Handler } from "./h3.ts";
 import { addHeaderTo } from "./node-response.ts";
 
 type Handler = () => Promise<unknown>;
-type PendingHeader = Promise<ResponseHeader | undefined> | undefined;
+type PendingHeader = ReturnType<HeaderSource>;
 
 /** Serves one call of a wrapper that carries bookmarks in a cookie or a header. */
 export class BookmarkDelivery {
@@ -22,7 +22,7 @@ export class BookmarkDelivery {
   readonly #session: Session;
   readonly #args: unknown[];
   readonly #exchange: Exchange;
-  readonly #header: (() => PendingHeader) | undefined;
+  readonly #header: HeaderSource | undefined;
   readonly #bookmarks: Session["~parts"]["bookmarks"];
   /** Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header. */
   readonly #isOutermost: boolean;
@@ -33,7 +33,7 @@ export class BookmarkDelivery {
     db: Holdfast,
     session: Session,
     { args, exchange }: { readonly args: unknown[]; readonly exchange: Exchange },
-    header: (() => PendingHeader) | undefined,
+    header: HeaderSource | undefined,
   ) {
     this.#db = db;
     this.#session = session;
@@ -59,7 +59,7 @@ export class BookmarkDelivery {
   /** The header to add to what the handler has thrown. Only a plain `Response` gets one. */
   headerForThrown(thrown: unknown): PendingHeader {
     if (this.#exchange.response !== undefined) return undefined;
-    if (this.#header && isPlainResponse(thrown)) return this.#header();
+    if (this.#header && isPlainResponse(thrown)) return this.#header(headersOf(fieldsOf(thrown)));
     if (isThrownResponse(thrown)) this.#onMissed();
     return undefined;
   }
@@ -77,7 +77,8 @@ export class BookmarkDelivery {
 
   headerForResult(result: unknown): PendingHeader {
     if (dropsBookmark(result, this.#exchange.request, this.#args)) this.#onMissed();
-    return this.#header?.();
+    if (!takesHeader(result, this.#args)) return undefined;
+    return this.#header?.(headersOf(fieldsOf(result)));
   }
 
   #setCarried(isCarried: boolean): void {

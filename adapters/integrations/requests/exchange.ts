@@ -40,9 +40,16 @@ export function headersOf({ headers, cookies }: UnknownRecord): HeaderReader | u
   };
 }
 
+/** Whether a handler's result is a `Response`, or the HTTP response of a Lambda function. */
+export function takesHeader(result: unknown, [event]: readonly unknown[]): boolean {
+  if (isFetchResponse(result) || "statusCode" in fieldsOf(result)) return true;
+  // An authorizer's event has this format too, but API Gateway reads its result as a decision.
+  return fieldsOf(event)["version"] === "2.0" && !("routeArn" in fieldsOf(event));
+}
+
 /**
- * Adds the header to a handler's result if that is a `Response` or a Lambda response. For a Lambda event in payload
- * format 2.0, any other result is first wrapped in a 200 JSON response. Otherwise such a result is returned unchanged.
+ * Adds the header to a result that {@link takesHeader}. For a Lambda event in payload format 2.0, a result without a
+ * status is first wrapped in a 200 JSON response.
  */
 export function withHeader(
   result: unknown,
@@ -69,7 +76,14 @@ export function isPlainResponse(value: unknown): value is Response {
 /** Adds the header to a Fetch API response, usually on a copy. Send the returned response. */
 export function responseWith(response: Response, header: ResponseHeader): Response {
   // A WebSocket upgrade (101) or network error (0) cannot be copied on every runtime.
-  if (response.status === 101 || response.status === 0) return response;
+  if (response.status === 101 || response.status === 0) {
+    try {
+      putHeader(response.headers, header);
+    } catch {
+      // Its headers are immutable.
+    }
+    return response;
+  }
   // Copy the response, because a handler may reuse it across requests and its headers may be immutable. The exception
   // is a response whose content type Bun derives from the body: a copy would lose that type.
   const own = hasImplicitType(response) ? response : new Response(response.body, response);
@@ -104,7 +118,6 @@ function payload2With(result: unknown, [name, value]: ResponseHeader): unknown {
  */
 function payload1With(result: unknown, [name, value]: ResponseHeader): unknown {
   const given = fieldsOf(result);
-  if (!("statusCode" in given)) return result;
   const headers = fieldsOf(given["multiValueHeaders"]);
   const key = Object.keys(headers).find((one) => one.toLowerCase() === name) ?? name;
   const kept = name === "set-cookie" ? headers[key] ?? [] : [];

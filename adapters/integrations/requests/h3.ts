@@ -5,10 +5,10 @@
  * @module
  */
 
-import type { ResponseHeader } from "./bookmark-carrier.ts";
-import { putHeader, responseWith } from "./exchange.ts";
+import type { HeaderSource } from "./bookmark-carrier.ts";
+import { headersOf, putHeader, responseWith } from "./exchange.ts";
 import { fieldsOf, isResponse } from "./frameworks.ts";
-import { addHeaderTo, type NodeResponse, putNodeHeader } from "./node-response.ts";
+import { addHeaderTo, nodeHeadersOf, type NodeResponse, putNodeHeader } from "./node-response.ts";
 
 /** The members of h3's event that holdfast uses. */
 interface H3Event {
@@ -27,14 +27,16 @@ export function h3EventIn([first]: readonly unknown[]): H3Event | undefined {
 export async function runH3Handler(
   handler: () => Promise<unknown>,
   { res }: H3Event,
-  header: () => Promise<ResponseHeader | undefined> | undefined,
+  header: HeaderSource,
   onMissed: () => void,
 ): Promise<unknown> {
   let isRunning = true;
   let early: ReturnType<typeof header>;
   // In h3 1 a handler may send the response itself, as `sendRedirect` does. Nothing may stay buffered after the handler,
   // because h3 reads an imitated response at once.
-  if (isResponse(res)) addHeaderTo(res, () => isRunning ? early = header() : undefined);
+  if (isResponse(res)) {
+    addHeaderTo(res, (headerOf) => isRunning ? early = header(headerOf) : undefined);
+  }
   let result: unknown;
   try {
     result = await handler();
@@ -42,7 +44,9 @@ export async function runH3Handler(
     isRunning = false;
     await early;
   }
-  const added = early === undefined ? await header() : undefined;
+  if (early !== undefined) return result;
+  const sent = result instanceof Response ? result : res;
+  const added = await header(isResponse(sent) ? nodeHeadersOf(sent) : headersOf(fieldsOf(sent)));
   if (added === undefined) return result;
   if (result instanceof Response) return responseWith(result, added);
   if (!isResponse(res)) putHeader(res.headers, added);

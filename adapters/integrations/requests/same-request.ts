@@ -58,13 +58,13 @@ interface Inheritance {
 
 /**
  * Runs a wrapper's `work` in the session that its request has so far, or in none. `work` passes its new session to
- * `adopt`, and runs the handler in the one that it gets back.
+ * `adopt`, and runs the handler in the one that it gets back. `isNested`: the request is inside another wrapper.
  */
 export async function inRequest<T>(
   db: Holdfast,
   wrapper: Wrapper,
   exchange: Exchange,
-  work: (adopt: (opened: Session) => Session) => Promise<T>,
+  work: (adopt: (opened: Session) => Session, isNested: boolean) => Promise<T>,
 ): Promise<T> {
   const objects = objectsOf(exchange);
   const scoped = db["~scoped"]();
@@ -100,7 +100,10 @@ export async function inRequest<T>(
   try {
     // Not every wrapper adopts its session, so the refusal has to be there before.
     const start = withheld ? scoped.run(undefined, () => forRequest(db.session(), request)) : outer;
-    return await (start === scoped.get() ? work(adopt) : scoped.run(start, () => work(adopt)));
+    const isNested = request.sessions.length > 0;
+    return await (start === scoped.get()
+      ? work(adopt, isNested)
+      : scoped.run(start, () => work(adopt, isNested)));
   } finally {
     const goesOn = usesCallbacks(exchange) && exchange.ownsRequest === true;
     if (own !== undefined && !goesOn) request.sessions.splice(request.sessions.indexOf(own), 1);

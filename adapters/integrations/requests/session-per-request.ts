@@ -13,10 +13,10 @@ import type { Session } from "../../../src/session.ts";
 import { readIn } from "../../../src/sessions/lazy-result.ts";
 import {
   type BookmarkCarrier,
-  bookmarkSoon,
   carriedBy,
   headerFor,
-  type ResponseHeader,
+  type HeaderSource,
+  isSharedCacheable,
 } from "./bookmark-carrier.ts";
 import { BookmarkDelivery } from "./bookmark-delivery.ts";
 import { contextIn, headersOf, responseWith, withHeader } from "./exchange.ts";
@@ -50,8 +50,9 @@ export interface SessionPerRequestOptions extends
    * How to carry the bookmark that lets a caller's next request read this request's writes. `"cookie"`, for browsers,
    * sets the cookie `__Host-holdfast-bookmark` (`HttpOnly`, `Secure`, `SameSite=Lax`). `"header"` sets the response
    * header `holdfast-bookmark`, which the caller must send back. With `"none"`, the next request may read from a
-   * replica that does not have the writes yet.
-   * @default {"none"}
+   * replica that does not have the writes yet. Inside another wrapper of the request, the default leaves the bookmark to
+   * that one.
+   * @default {"cookie" if reads may go to replicas, unless a CDN may cache the response; else "none"}
    */
   readonly bookmark?: "cookie" | "header" | "none";
 }
@@ -63,7 +64,7 @@ const HANDLERS = ["fetch", "scheduled", "queue", "email", "tail"];
 
 /**
  * Wraps an Express application so that each request runs in its own session, as with `db.withSession`. Queries through
- * `db`, or through an ORM that uses `db`, see the request's earlier writes. Set `options.bookmark` to extend this to
+ * `db`, or through an ORM that uses `db`, see the request's earlier writes. With replicas, a cookie extends this to
  * the caller's later requests. Pass the returned listener to `http.createServer`.
  *
  * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` or `app` is invalid
@@ -75,8 +76,8 @@ export function sessionPerRequest(
 ): (request: unknown, response: unknown) => Promise<void>;
 /**
  * Wraps a handler for the Fetch API, `node:http` or AWS Lambda so that each request runs in its own session, as with
- * `db.withSession`. Queries through `db`, or through an ORM that uses `db`, see the request's earlier writes. Set
- * `options.bookmark` to extend this to the caller's later requests.
+ * `db.withSession`. Queries through `db`, or through an ORM that uses `db`, see the request's earlier writes. With
+ * replicas, a cookie extends this to the caller's later requests.
  *
  * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` or `handler` is invalid
  *
@@ -88,7 +89,7 @@ export function sessionPerRequest(
  * const db = connect("postgres://app:secret@db-a/shop");
  * const handler = sessionPerRequest(db, async (_request: Request) => {
  *   return Response.json((await db.query("select 1 as one")).rows);
- * }, { bookmark: "cookie" });
+ * });
  * console.log(await (await handler(new Request("https://shop.example/"))).json()); // → [ { one: 1 } ]
  * ```
  */
@@ -100,7 +101,7 @@ export function sessionPerRequest<Args extends unknown[] = [request: Request], R
 /**
  * Wraps a Worker's default export so that each call of `fetch`, `scheduled`, `queue`, `email` or `tail` runs in its own
  * session, as with `db.withSession`. Queries through `db`, or through an ORM that uses `db`, see the call's earlier
- * writes. Set `options.bookmark` to extend this to an HTTP caller's later requests.
+ * writes. With replicas, a cookie extends this to an HTTP caller's later requests.
  *
  * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` is invalid or no handler is found
  */
@@ -137,7 +138,7 @@ export function sessionPerRequest(
         db,
         wrapper,
         exchange,
-        (adopt) => handle(db, options, { args, exchange, adopt }, run),
+        (adopt, isNested) => handle(db, options, { args, exchange, adopt, isNested }, run),
       );
       // Fastify continues at `done()`, and a second time if the hook's promise resolves (its `hookRunnerGenerator`).
       return isHook ? handled.then(() => new Promise(() => {})) : handled;
@@ -201,16 +202,29 @@ interface Invocation {
   readonly args: unknown[];
   readonly exchange: Exchange;
   readonly adopt: (opened: Session) => Session;
+  readonly isNested: boolean;
+}
+
+/** The carrier of a wrapper without the option `bookmark`. It is chosen for each request, as endpoints come and go. */
+function defaultCarrier(
+  db: Holdfast,
+  options: SessionPerRequestOptions,
+  { isNested, exchange: { request } }: Invocation,
+): BookmarkCarrier {
+  // A timer or a queue has no headers, and those of an email are no visitor's.
+  const isOfVisitor = !isNested && "headers" in request && !("rawSize" in request);
+  return isOfVisitor && db["~needsBookmarks"](options) ? "cookie" : "none";
 }
 
 async function handle(
   db: Holdfast,
-  { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
+  { bookmark: chosenCarrier, ...defaults }: SessionPerRequestOptions,
   invocation: Invocation,
   handler: () => Promise<unknown>,
 ): Promise<unknown> {
   const { args, exchange, adopt } = invocation;
   const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
+  const carrier = chosenCarrier ?? defaultCarrier(db, defaults, invocation);
   const headerOf = carrier === "none" ? undefined : headersOf(exchange.request);
   const carried = headerOf && carriedBy(headerOf, carrier);
   let session: Session;
@@ -225,12 +239,14 @@ async function handle(
   }
   const { response, hono, koa } = exchange;
   const scoped = db["~scoped"](), run = scoped.keeping(session);
-  const delivery = carrier === "none" ? undefined : new BookmarkDelivery(
-    db,
-    session,
-    invocation,
-    headerOf && (() => headerOfSession(session, carrier, carried)),
-  );
+  const header: HeaderSource = (ofResponse) => {
+    const isDue = session["~hasWritten"] &&
+      (chosenCarrier !== undefined || !isSharedCacheable(exchange.request["method"], ofResponse));
+    return isDue ? headerFor(session, carrier, carried) : undefined;
+  };
+  const delivery = carrier === "none"
+    ? undefined
+    : new BookmarkDelivery(db, session, invocation, headerOf && header);
   if (response !== undefined) emitEventsIn(db, session, invocation, run !== undefined);
   if (delivery !== undefined) handler = delivery.attach(handler);
   let result: unknown;
@@ -247,7 +263,7 @@ async function handle(
   if (isInContext) result = hono.res;
   if (run !== undefined) {
     readIn(run, koa?.body);
-    result = withBodyIn(run, result);
+    result = withBodyIn(run, result, session);
   }
   if (delivery?.isDueInResult) {
     const added = await delivery.headerForResult(result);
@@ -259,20 +275,6 @@ async function handle(
 
 function hasResponseInContext(hono: NonNullable<Exchange["hono"]>, result: unknown): boolean {
   return hono.finalized === true && (result === undefined || result === hono);
-}
-
-/**
- * Fetches the bookmark header. Returns `undefined` immediately if the request wrote nothing and so has no new bookmark.
- */
-function headerOfSession(
-  session: Session,
-  carrier: BookmarkCarrier,
-  carried: string | undefined,
-): Promise<ResponseHeader | undefined> | undefined {
-  if (!session["~hasWritten"]) return undefined;
-  return bookmarkSoon(session).then((bookmark) =>
-    bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried)
-  );
 }
 
 /** Binds the events of a `node:http` request to `session`, if the request is the handler's, and optionally its response's. */

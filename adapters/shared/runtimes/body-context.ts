@@ -1,11 +1,12 @@
 /**
  * The asynchronous context in which a runtime reads a web stream. Node calls the stream's methods, Bun keeps the context
- * that created the stream, and Deno and workerd do neither.
+ * that created the stream for `pull()` but not for a generator, and Deno and workerd do neither.
  *
  * @module
  */
 
-import { keepsContextOfBody } from "./bun-response.ts";
+import { builtinModule } from "./async-local.ts";
+import { hasStreamOnBun, isBun } from "./bun-response.ts";
 
 type InContext = <T>(work: () => T) => T;
 
@@ -22,21 +23,53 @@ export function streamIn(run: InContext, body: ReadableStream): ReadableStream {
   }, { highWaterMark: 0 });
 }
 
-/** `Runtime.bodyIn` for workerd and Deno. */
-export function replaceBody(run: InContext, value: unknown): unknown {
-  const body = value instanceof Response ? value.body : value;
-  if (!(body instanceof ReadableStream) || body.locked) return undefined;
+/**
+ * Whether the application's code may produce the body while it is read. A text, a file or a download must not be
+ * replaced, which would hide its length. On Node every byte stream counts as one of those, and `readIn` serves it.
+ */
+export function isStreamed(response: Response): boolean {
+  if (isBun()) return !response.url && hasStreamOnBun(response);
+  const { body } = response;
+  if (response.url || body?.locked !== false) return false;
+  const source = "Deno" in globalThis ? sourceOnDeno(response) : undefined;
+  if (source !== undefined) return source === null;
+  return !isByteStream(body) || lacksLengthInWorkerd(body);
+}
+
+function isByteStream(stream: ReadableStream): boolean {
   try {
-    // A text, a file or a download is a byte stream, whose length a replacement would hide. R2 refuses such a stream.
-    return body.getReader({ mode: "byob" }).releaseLock();
+    stream.getReader({ mode: "byob" }).releaseLock();
+    return true;
   } catch {
-    const stream = streamIn(run, body);
-    return value instanceof Response ? new Response(stream, value) : stream;
+    return false;
   }
+}
+
+/** The body's "source" of the Fetch standard, which is `null` for a stream. No public API has it. */
+function sourceOnDeno(response: Response): unknown {
+  const key = Object.getOwnPropertySymbols(response).find((one) => one.description === "response");
+  return key && (Reflect.get(response, key) as { body?: { source?: unknown } })?.body?.source;
+}
+
+/** workerd shows a stream's length only to `inspect`. */
+function lacksLengthInWorkerd(stream: ReadableStream): boolean {
+  if (!("WebSocketPair" in globalThis)) return false;
+  const util = builtinModule<{ inspect(value: unknown): string }>("node:util");
+  return util?.inspect?.(stream).includes("[length]: undefined") === true;
+}
+
+/** `Runtime.bodyIn` for workerd. */
+export function replaceBody(run: InContext, value: unknown): unknown {
+  if (value instanceof Response) {
+    const body = isStreamed(value) ? value.body : null;
+    return body?.locked === false ? new Response(streamIn(run, body), value) : value;
+  }
+  // A byte stream may have a length, without which R2 refuses it.
+  const isReplaceable = value instanceof ReadableStream && !value.locked && !isByteStream(value);
+  return isReplaceable ? streamIn(run, value) : undefined;
 }
 
 /** `Runtime.bodyIn` for Node, Deno and Bun. */
 export function bodyIn(run: InContext, value: unknown): unknown {
-  if ("Deno" in globalThis) return replaceBody(run, value);
-  return keepsContextOfBody() && value instanceof Response ? value : undefined;
+  return "Deno" in globalThis || isBun() ? replaceBody(run, value) : undefined;
 }

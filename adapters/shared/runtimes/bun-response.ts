@@ -12,12 +12,19 @@
  * To avoid accessing `body`, this function reads the size from the output of `Bun.inspect`: "Response (5 bytes)".
  */
 export function hasImplicitType(response: Response): boolean {
-  const { Bun: bun } = globalThis as { Bun?: { inspect(value: unknown): string } };
-  if (bun === undefined || response.headers.has("content-type")) return false;
-  return Number(/^Response \(([\d.]+) /.exec(bun.inspect(response))?.[1]) > 0;
+  if (!isBun() || response.headers.has("content-type")) return false;
+  return Number(/^Response \(([\d.]+) /.exec(inspect(response) ?? "")?.[1]) > 0;
 }
 
-/** Whether a stream's `pull()` runs in the asynchronous context in which the stream was made. */
-export function keepsContextOfBody(): boolean {
+/** Whether the body is a stream. Like {@link hasImplicitType}, this does not access `body`. */
+export function hasStreamOnBun(response: Response): boolean {
+  return /^ {2}ReadableStream \{/m.test(inspect(response) ?? "");
+}
+
+export function isBun(): boolean {
   return "Bun" in globalThis;
+}
+
+function inspect(response: Response): string | undefined {
+  return (globalThis as { Bun?: { inspect(value: unknown): string } }).Bun?.inspect(response);
 }

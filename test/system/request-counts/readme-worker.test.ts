@@ -144,10 +144,7 @@ describe.skipIf(whyNoCluster())("round trips, logins and statements of a request
     const { handler = HANDLER.exec(README)?.[0] ?? "", isHyperdrive } = job;
     const printed = README.replace(HANDLER, () => handler);
     const worker = isHyperdrive
-      ? printed.replace(CLIENT, "const db = connect(env.DB, { cached: false });").replace(
-        '"cookie"',
-        '"none"',
-      )
+      ? printed.replace(CLIENT, "const db = connect(env.DB, { cached: false });")
       : printed;
     const url = isHyperdrive ? "env.DB.connectionString" : "env.DATABASE_URL";
     const [ofPg] = await costsOf(withPg(handler, url), job);

@@ -101,12 +101,12 @@ describe.skipIf(missing)(`the current session ${missing ?? ""}`, () => {
   });
 
   describe("sessionPerRequest", () => {
-    test("sets no cookie by default, or for a request that wrote nothing", async () => {
+    test("sets no cookie if that is turned off, or for a request that wrote nothing", async () => {
       const request = new Request("https://shop.example/");
       const answer = (work: () => Promise<unknown>) => async (_request: Request) =>
         Response.json(await work());
       const responses = [
-        await sessionPerRequest(db, answer(write))(request),
+        await sessionPerRequest(db, answer(write), { bookmark: "none" })(request),
         await sessionPerRequest(db, answer(sees), CARRIED)(request),
       ];
       expect(responses.map(({ headers }) => headers.get("set-cookie"))).toEqual([null, null]);

@@ -86,7 +86,7 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
 
   test("does not warn if none is needed, or it is set", async () => {
     await sessionPerRequest(db, (_request: Request) => db.query("select 1"), COOKIE)(post());
-    await act(post(), data, {});
+    await act(post(), data, { bookmark: "none" });
     await act(post(), redirect);
     await act(post(), throwing(new Error("failed")));
     await act(post({ upgrade: "websocket" }), () => {});
@@ -111,7 +111,7 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
       expect((await outer(post())).headers.getSetCookie()).toHaveLength(1);
     }
     expect(warn.mock.calls).toEqual([]);
-    await sessionPerRequest(db, route)(post());
+    await sessionPerRequest(db, route, { bookmark: "none" })(post());
     expect(warn.mock.calls).toEqual(WARNING);
   });
 

@@ -48,7 +48,7 @@ describe.skipIf(whyNoCluster())("the bookmark cookie", () => {
         await db.query("insert into orders values (1)");
         h3.setCookie(event as never, "theme", "dark");
         return await respond(event as never);
-      }, { bookmark: "cookie" }));
+      }));
     }
 
     test.each<[string, Handler, string]>([

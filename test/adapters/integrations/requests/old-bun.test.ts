@@ -16,7 +16,7 @@ afterEach(() => void vi.unstubAllGlobals());
 function clientOn(version: string, options = {}): Holdfast {
   const db = connect(scripted(), options);
   onTestFinished(() => db.close());
-  vi.stubGlobal("Bun", { version });
+  vi.stubGlobal("Bun", { version, inspect: String });
   return db;
 }
 

@@ -1,9 +1,11 @@
 import { execFile } from "node:child_process";
+import { get, type IncomingMessage } from "node:http";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startWorkerd, type Workerd } from "../../../system/workerd/workerd.ts";
+import { receive, RECEIVED } from "./bodies.ts";
 import { pausedReplica } from "./paused-replica.ts";
 import { SEEN, visit } from "./shop.ts";
 
@@ -30,6 +32,38 @@ describe.skipIf(missing)(`connect() at module scope, and one wrapper ${missing ?
       args,
     );
     expect(JSON.parse(stdout)).toEqual(Array.from({ length: 10 }, () => SEEN));
+  });
+
+  test.each([
+    ["node", []],
+    ["deno", ["run", "--no-prompt", "--allow-net", "--allow-env", "--allow-read"]],
+    ["bun", []],
+  ])(
+    "on %s, a streamed body sees the write, and any other keeps its length",
+    async (runtime, flags) => {
+      const { stdout } = await promisify(execFile)(
+        path(`../../../../node_modules/.bin/${runtime}`),
+        [...flags, path("bodies-process.ts"), ...urls()],
+      );
+      expect(JSON.parse(stdout)).toEqual(RECEIVED);
+    },
+  );
+
+  test("in workerd, a streamed body sees the write, and any other keeps its length", async () => {
+    const [PRIMARY = "", REPLICA = ""] = urls();
+    const entry = new URL("bodies-worker.ts", import.meta.url);
+    await using place = await startWorkerd({ entry, bindings: { PRIMARY, REPLICA } });
+    const url = await place.mf.ready;
+    expect(await receive(url.origin)).toEqual(RECEIVED);
+    const { response } = await new Promise<{ response: IncomingMessage }>((resolve, reject) => {
+      const socket = { connection: "upgrade", upgrade: "websocket", "sec-websocket-version": "13" };
+      const headers = { ...socket, "sec-websocket-key": "dGhlIHNhbXBsZSBub25jZQ==" };
+      get(`${url.origin}/socket`, { headers }).on("error", reject).on("upgrade", (given, line) => {
+        line.destroy();
+        resolve({ response: given });
+      });
+    });
+    expect(response.headers["set-cookie"], "of an upgrade").toHaveLength(1);
   });
 
   test("on Bun a response that gets the cookie keeps its content type", async () => {

@@ -19,19 +19,17 @@ export function shop(db: Holdfast): (request: Request) => Promise<Response> {
     const found = await orm.select().from(orders).where(eq(orders.id, id));
     await db.close();
     // The server calls `pull`, outside of the request's asynchronous context.
-    return await db.withSession((session) =>
-      new Response(
-        new ReadableStream({
-          async pull(controller) {
-            const byStream = await drizzle(session).$count(orders, eq(orders.id, id));
-            const seen = { byClient: rows.length, byOrm: found.length, byStream };
-            controller.enqueue(new TextEncoder().encode(JSON.stringify(seen)));
-            controller.close();
-          },
-        }, { highWaterMark: 0 }),
-      )
+    return new Response(
+      new ReadableStream({
+        async pull(controller) {
+          const byStream = await orm.$count(orders, eq(orders.id, id));
+          const seen = { byClient: rows.length, byOrm: found.length, byStream };
+          controller.enqueue(new TextEncoder().encode(JSON.stringify(seen)));
+          controller.close();
+        },
+      }, { highWaterMark: 0 }),
     );
-  }, { bookmark: "cookie" });
+  });
 }
 
 type Send = (path: string, init?: RequestInit) => Promise<Response>;
