@@ -16,19 +16,14 @@ import {
 /** Selects the cookie `__Host-holdfast-bookmark`, the header `holdfast-bookmark`, or no bookmark. */
 export type BookmarkCarrier = "cookie" | "header" | "none";
 
-/** Reads a header of a request or a response. */
+/** Reads a header of a request. */
 export type HeaderReader = (name: string) => string | null | undefined;
 
 /** A header to add to a response. `set-cookie` is appended; any other header replaces an existing value. */
 export type ResponseHeader = readonly [name: string, value: string];
 
-/**
- * Fetches the header for a response, of which `headerOf` reads the other headers. Returns `undefined` immediately if the
- * response needs none.
- */
-export type HeaderSource = (
-  headerOf: HeaderReader | undefined,
-) => Promise<ResponseHeader | undefined> | undefined;
+/** Fetches the header for a response. Returns `undefined` immediately if the request wrote nothing. */
+export type HeaderSource = (response: unknown) => Promise<ResponseHeader | undefined> | undefined;
 
 const IN_COOKIES = /(?:^|[;,] ?)__Host-holdfast-bookmark=([^;,]*)/;
 
@@ -57,18 +52,6 @@ export async function headerFor(
     "set-cookie",
     `${BOOKMARK_COOKIE}=${bookmark}; Max-Age=${maxAge}; Path=/; HttpOnly; Secure; SameSite=Lax`,
   ];
-}
-
-/**
- * Whether a CDN may give the response to other visitors (RFC 9111, section 5.2.2). With a cookie it would either not
- * store the response, or hand the cookie to everybody.
- */
-export function isSharedCacheable(method: unknown, headerOf: HeaderReader | undefined): boolean {
-  if (method !== "GET" && method !== "HEAD") return false;
-  const control = headerOf?.("cache-control")?.toLowerCase() ?? "";
-  if (/private|no-store|no-cache/.test(control)) return false;
-  return /s-maxage=[1-9]/.test(control) ||
-    (control.includes("public") && /max-age=[1-9]/.test(control));
 }
 
 /** The header that carries a session's bookmark in requests and responses. */

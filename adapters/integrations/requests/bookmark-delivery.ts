@@ -8,8 +8,8 @@ import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import type { HeaderSource } from "./bookmark-carrier.ts";
 import { dropsBookmark, isThrownResponse, warnOfDroppedBookmark } from "./dropped-bookmark.ts";
-import { headersOf, isPlainResponse, takesHeader } from "./exchange.ts";
-import { type Exchange, fieldsOf } from "./frameworks.ts";
+import { isPlainResponse, takesHeader } from "./exchange.ts";
+import type { Exchange } from "./frameworks.ts";
 import { h3EventIn, runH3Handler } from "./h3.ts";
 import { addHeaderTo } from "./node-response.ts";
 
@@ -59,7 +59,7 @@ export class BookmarkDelivery {
   /** The header to add to what the handler has thrown. Only a plain `Response` gets one. */
   headerForThrown(thrown: unknown): PendingHeader {
     if (this.#exchange.response !== undefined) return undefined;
-    if (this.#header && isPlainResponse(thrown)) return this.#header(headersOf(fieldsOf(thrown)));
+    if (this.#header && isPlainResponse(thrown)) return this.#header(thrown);
     if (isThrownResponse(thrown)) this.#onMissed();
     return undefined;
   }
@@ -77,8 +77,7 @@ export class BookmarkDelivery {
 
   headerForResult(result: unknown): PendingHeader {
     if (dropsBookmark(result, this.#exchange.request, this.#args)) this.#onMissed();
-    if (!takesHeader(result, this.#args)) return undefined;
-    return this.#header?.(headersOf(fieldsOf(result)));
+    return takesHeader(result, this.#args) ? this.#header?.(result) : undefined;
   }
 
   #setCarried(isCarried: boolean): void {

@@ -8,7 +8,7 @@
 import type { SessionOptions } from "../../../src/options/call.ts";
 import { hasImplicitType } from "../../shared/runtimes/bun-response.ts";
 import type { HeaderReader, ResponseHeader } from "./bookmark-carrier.ts";
-import { fieldsOf, type UnknownRecord } from "./frameworks.ts";
+import { fieldsOf, isResponse, type UnknownRecord } from "./frameworks.ts";
 
 /** Finds the execution context: the third argument in Workers, the second on Vercel Edge and Netlify. */
 export function contextIn(args: readonly unknown[]): SessionOptions["ctx"] {
@@ -39,6 +39,20 @@ export function headersOf({ headers, cookies }: UnknownRecord): HeaderReader | u
     return typeof value === "string" ? value : undefined;
   };
 }
+
+/**
+ * Whether a CDN may give the response to other visitors (RFC 9111, section 5.2.2). With a cookie it would either not
+ * store the response, or hand the cookie to everybody.
+ */
+export function isSharedCacheable({ method }: UnknownRecord, response: unknown): boolean {
+  const control = isResponse(response)
+    ? response.getHeader("cache-control")
+    : headersOf(fieldsOf(response))?.("cache-control");
+  return (method === "GET" || method === "HEAD") && FOR_SHARED_CACHES.test(String(control));
+}
+
+/** `s-maxage`, or `public` and `max-age`, with a time above 0, and nothing that forbids it. */
+const FOR_SHARED_CACHES = /^(?!.*(private|no-))(.*s-maxage|(?=.*public).*max-age)=[1-9]/i;
 
 /** Whether a handler's result is a `Response`, or the HTTP response of a Lambda function. */
 export function takesHeader(result: unknown, [event]: readonly unknown[]): boolean {

@@ -6,9 +6,9 @@
  */
 
 import type { HeaderSource } from "./bookmark-carrier.ts";
-import { headersOf, putHeader, responseWith } from "./exchange.ts";
+import { putHeader, responseWith } from "./exchange.ts";
 import { fieldsOf, isResponse } from "./frameworks.ts";
-import { addHeaderTo, nodeHeadersOf, type NodeResponse, putNodeHeader } from "./node-response.ts";
+import { addHeaderTo, type NodeResponse, putNodeHeader } from "./node-response.ts";
 
 /** The members of h3's event that holdfast uses. */
 interface H3Event {
@@ -35,7 +35,7 @@ export async function runH3Handler(
   // In h3 1 a handler may send the response itself, as `sendRedirect` does. Nothing may stay buffered after the handler,
   // because h3 reads an imitated response at once.
   if (isResponse(res)) {
-    addHeaderTo(res, (headerOf) => isRunning ? early = header(headerOf) : undefined);
+    addHeaderTo(res, () => isRunning ? early = header(res) : undefined);
   }
   let result: unknown;
   try {
@@ -45,8 +45,7 @@ export async function runH3Handler(
     await early;
   }
   if (early !== undefined) return result;
-  const sent = result instanceof Response ? result : res;
-  const added = await header(isResponse(sent) ? nodeHeadersOf(sent) : headersOf(fieldsOf(sent)));
+  const added = await header(result instanceof Response ? result : res);
   if (added === undefined) return result;
   if (result instanceof Response) return responseWith(result, added);
   if (!isResponse(res)) putHeader(res.headers, added);

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { HeaderReader, HeaderSource, ResponseHeader } from "./bookmark-carrier.ts";
+import type { HeaderSource, ResponseHeader } from "./bookmark-carrier.ts";
 
 type ResponseMethod = (...args: unknown[]) => unknown;
 
@@ -54,7 +54,7 @@ export function addHeaderTo(
       if (isReleased || isRefused(response, name, given)) return method.apply(response, given);
       const promised = buffered !== undefined || response.headersSent
         ? undefined
-        : header(nodeHeadersOf(response, name === "writeHead" ? given.at(-1) : undefined));
+        : header(response);
       if (buffered === undefined && promised === undefined) {
         if (name === "end") onMissed?.();
         return method.apply(response, given);
@@ -65,17 +65,6 @@ export function addHeaderTo(
       return buffered.add(name, () => method.apply(response, args));
     };
   }
-}
-
-/** Reads the headers of a response, and those that are being passed to its `writeHead` as an object or a list. */
-export function nodeHeadersOf(response: NodeResponse, given?: unknown): HeaderReader {
-  return (name) => {
-    const flat = (Array.isArray(given) ? given : Object.entries(Object(given))).flat();
-    const at = flat.findIndex((one, index) =>
-      index % 2 === 0 && String(one).toLowerCase() === name
-    );
-    return (at < 0 ? response.getHeader(name) : flat[at + 1])?.toString();
-  };
 }
 
 /**

@@ -34,7 +34,8 @@ export interface RequestSettings<Args extends unknown[]>
 const NAMES = ["role", "settings", "withoutTenant"] as const;
 
 export function hasSettings(options: RequestSettings<never>): boolean {
-  return NAMES.some((name) => name in options);
+  for (const name of NAMES) if (name in options) return true;
+  return false;
 }
 
 /**

@@ -16,10 +16,9 @@ import {
   carriedBy,
   headerFor,
   type HeaderSource,
-  isSharedCacheable,
 } from "./bookmark-carrier.ts";
 import { BookmarkDelivery } from "./bookmark-delivery.ts";
-import { contextIn, headersOf, responseWith, withHeader } from "./exchange.ts";
+import { contextIn, headersOf, isSharedCacheable, responseWith, withHeader } from "./exchange.ts";
 import {
   type Exchange,
   exchangeOf,
@@ -211,9 +210,7 @@ function defaultCarrier(
   options: SessionPerRequestOptions,
   { isNested, exchange: { request } }: Invocation,
 ): BookmarkCarrier {
-  // A timer or a queue has no headers, and those of an email are no visitor's.
-  const isOfVisitor = !isNested && "headers" in request && !("rawSize" in request);
-  return isOfVisitor && db["~needsBookmarks"](options) ? "cookie" : "none";
+  return !isNested && "headers" in request && db["~needsBookmarks"](options) ? "cookie" : "none";
 }
 
 async function handle(
@@ -239,10 +236,12 @@ async function handle(
   }
   const { response, hono, koa } = exchange;
   const scoped = db["~scoped"](), run = scoped.keeping(session);
-  const header: HeaderSource = (ofResponse) => {
-    const isDue = session["~hasWritten"] &&
-      (chosenCarrier !== undefined || !isSharedCacheable(exchange.request["method"], ofResponse));
-    return isDue ? headerFor(session, carrier, carried) : undefined;
+  const header: HeaderSource = (sent) => {
+    if (!session["~hasWritten"]) return undefined;
+    // A response of `node:http` has all its headers only by then.
+    return headerFor(session, carrier, carried).then((found) =>
+      chosenCarrier === undefined && isSharedCacheable(exchange.request, sent) ? undefined : found
+    );
   };
   const delivery = carrier === "none"
     ? undefined

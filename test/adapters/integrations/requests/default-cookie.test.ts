@@ -193,7 +193,7 @@ describe.skipIf(whyNoCluster())("the default cookie", () => {
       const worker = sessionPerRequest(db, { scheduled: handle, queue: handle, email: handle });
       expect(await worker.scheduled({ cron: "* * * * *" })).toBe(result);
       expect(await worker.queue({ messages: [] })).toBe(result);
-      expect(await worker.email({ headers: new Headers(), rawSize: 1 })).toBe(result);
+      expect(await worker.email({ headers: new Headers() })).toBe(result);
       const event = { version: "2.0", routeArn: "arn", headers: {} };
       expect(await sessionPerRequest(db, handle)(event)).toBe(result);
     });
