@@ -27,7 +27,7 @@ const db = connect(urls, {
 
 // Bun reads the PORT environment variable itself.
 const server = serve({
-  fetch: sessionPerRequest(db, orders(db, token), { bookmark: "cookie" }),
+  fetch: sessionPerRequest(db, orders(db, token)),
   // In seconds. By default Bun drops a request after 10 s, and a call may wait for 29 s.
   idleTimeout: 40,
 });

@@ -23,7 +23,7 @@ const db = connect(urls, {
 
 // The port matters only locally: Deno Deploy assigns its own.
 const port = Number(Deno.env.get("PORT") ?? 8_000);
-const handler = sessionPerRequest(db, orders(db, token), { bookmark: "cookie" });
+const handler = sessionPerRequest(db, orders(db, token));
 const server = Deno.serve({ port }, handler);
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {

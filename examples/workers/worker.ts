@@ -123,6 +123,6 @@ const worker: object = sessionPerRequest(db, {
   },
 
   scheduled: watchdog(db),
-}, { bookmark: "cookie" });
+});
 
 export default worker;

@@ -11,7 +11,7 @@ import { hasStreamOnBun, isBun } from "./bun-response.ts";
 type InContext = <T>(work: () => T) => T;
 
 /** A stream that reads `body` inside `run`. */
-export function streamIn(run: InContext, body: ReadableStream): ReadableStream {
+function streamIn(run: InContext, body: ReadableStream): ReadableStream {
   const reader = body.getReader();
   return new ReadableStream({
     async pull(controller) {
@@ -21,6 +21,12 @@ export function streamIn(run: InContext, body: ReadableStream): ReadableStream {
     },
     cancel: (reason) => run(() => reader.cancel(reason)),
   }, { highWaterMark: 0 });
+}
+
+/** A response whose body is read inside `run`. */
+export function responseIn(run: InContext, response: Response): Response {
+  const { body } = response;
+  return body?.locked === false ? new Response(streamIn(run, body), response) : response;
 }
 
 /**
@@ -60,10 +66,7 @@ function lacksLengthInWorkerd(stream: ReadableStream): boolean {
 
 /** `Runtime.bodyIn` for workerd. */
 export function replaceBody(run: InContext, value: unknown): unknown {
-  if (value instanceof Response) {
-    const body = isStreamed(value) ? value.body : null;
-    return body?.locked === false ? new Response(streamIn(run, body), value) : value;
-  }
+  if (value instanceof Response) return isStreamed(value) ? responseIn(run, value) : value;
   // A byte stream may have a length, without which R2 refuses it.
   const isReplaceable = value instanceof ReadableStream && !value.locked && !isByteStream(value);
   return isReplaceable ? streamIn(run, value) : undefined;

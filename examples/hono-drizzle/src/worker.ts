@@ -62,4 +62,4 @@ app.onError((thrown, c) => {
 });
 
 // Each request gets a session. A bookmark cookie lets the next request read this request's writes despite replica lag.
-export default sessionPerRequest(db, app, { bookmark: "cookie" });
+export default sessionPerRequest(db, app);

@@ -32,6 +32,6 @@ const db = connect(DATABASE_REPLICA_URL ? [DATABASE_URL, DATABASE_REPLICA_URL] :
  * Handles `GET` and `POST /api/orders`. `health.ts` re-exports it for `GET /api/health`. The session uses the
  * `waitUntil` that Vercel passes in the second argument.
  */
-const route: Handler = sessionPerRequest(db, orders(db, token), { bookmark: "cookie" });
+const route: Handler = sessionPerRequest(db, orders(db, token));
 
 export default route;

@@ -25,6 +25,6 @@ const db = connect(urls, {
 // Closes the client's connections before Vercel suspends the instance.
 attachDatabasePool(db);
 
-const route: Handler = sessionPerRequest(db, orders(db, token), { bookmark: "cookie" });
+const route: Handler = sessionPerRequest(db, orders(db, token));
 
 export { route as GET, route as POST };

@@ -13,4 +13,4 @@ async function fetch(request: Request) {
   if (request.method === "POST") await db.query("insert into visits default values");
   return Response.json((await db.query("select count(*) from visits")).rows);
 }
-export default sessionPerRequest(db, { fetch }, { bookmark: "cookie" });
+export default sessionPerRequest(db, { fetch });

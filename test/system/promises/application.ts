@@ -48,7 +48,7 @@ export async function serve(db: Holdfast, dialect: Dialect, request: Request): P
   const handler = async (): Promise<Response> =>
     Response.json(await carryOut(db, dialect, call).catch(failureOf));
   if (!call.hasSession) return await handler();
-  return await sessionPerRequest<[Request], Promise<Response>>(db, handler, { bookmark: "cookie" })(
+  return await sessionPerRequest<[Request], Promise<Response>>(db, handler)(
     request,
   );
 }
