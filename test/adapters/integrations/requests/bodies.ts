@@ -23,12 +23,12 @@ function pulled(db: Holdfast, type?: "bytes"): Response {
   return new Response(new ReadableStream({ type, pull } as never, { highWaterMark: 0 }));
 }
 
-const { from } = ReadableStream as unknown as { from(source: unknown): ReadableStream };
+const Streams = ReadableStream as unknown as { from(source: unknown): ReadableStream };
 
 const STREAMED: Readonly<Record<string, (db: Holdfast) => Response>> = {
   pull: (db) => pulled(db),
   bytes: (db) => pulled(db, "bytes"),
-  generator: (db) => new Response(from.call(ReadableStream, chunks(db))),
+  generator: (db) => new Response(Streams.from(chunks(db))),
 };
 const WHOLE: Readonly<Record<string, () => Response>> = {
   text: () => new Response(LARGE),

@@ -86,7 +86,7 @@ describe.skipIf(whyNoCluster())("the default cookie", () => {
         async (_request: Request) => Response.json(await db.query(INSERT)),
       );
       expect(cookieOf(await handler(request())), "before").toBe("");
-      await db.addEndpoint({ id: "added", connector: postgres(urls()[1] ?? "") });
+      db.addEndpoint({ id: "added", connector: postgres(urls()[1] ?? "") });
       expect(cookieOf(await handler(request())), "after").toContain("=hf1.");
     });
 
@@ -128,7 +128,7 @@ describe.skipIf(whyNoCluster())("the default cookie", () => {
       for (const path of paths) {
         const read = async (headers = {}) =>
           (await (await fetch(url + path, { headers })).text()).trim();
-        expect([await read({ cookie }), await read()], path).toEqual([
+        expect([await read({ cookie }), await read()], `at ${path}`).toEqual([
           "new",
           path === "/write" ? "new" : "0 tenants",
         ]);
