@@ -10,9 +10,11 @@ const db = connect([String(env["PRIMARY"]), String(env["REPLICA"])], {
   readPreference: "secondary",
 });
 
-export default bodies(db).get("/socket", async () => {
+const app: object = bodies(db).get("/socket", async () => {
   await db.query("insert into orders values (0)");
   const { 0: webSocket, 1: own } = new WebSocketPair();
   own.accept();
   return new Response(null, { status: 101, webSocket } as ResponseInit);
 });
+
+export default app;
