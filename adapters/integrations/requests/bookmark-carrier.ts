@@ -5,9 +5,13 @@
  * @module
  */
 
-import { BOOKMARK_COOKIE, cookieMaxAge } from "../../../src/dispatch/bookmark-cookie.ts";
-
-export { bookmarkSoon } from "../../../src/dispatch/bookmark-cookie.ts";
+import {
+  BOOKMARK_COOKIE,
+  bookmarkSoon,
+  type BookmarkSource,
+  cookieBookmark,
+  cookieMaxAge,
+} from "../../../src/dispatch/bookmark-cookie.ts";
 
 /** Selects the cookie `__Host-holdfast-bookmark`, the header `holdfast-bookmark`, or no bookmark. */
 export type BookmarkCarrier = "cookie" | "header" | "none";
@@ -18,6 +22,9 @@ export type HeaderReader = (name: string) => string | null | undefined;
 /** A header to add to a response. `set-cookie` is appended; any other header replaces an existing value. */
 export type ResponseHeader = readonly [name: string, value: string];
 
+/** Fetches the header for a response. Returns `undefined` immediately if the request wrote nothing. */
+export type HeaderSource = (response: unknown) => Promise<ResponseHeader | undefined> | undefined;
+
 const IN_COOKIES = /(?:^|[;,] ?)__Host-holdfast-bookmark=([^;,]*)/;
 
 /** The bookmark that a request carries. */
@@ -27,12 +34,17 @@ export function carriedBy(headerOf: HeaderReader, carrier: BookmarkCarrier): str
   return IN_COOKIES.exec(headerOf("cookie") ?? "")?.[1] || undefined;
 }
 
-/** Returns the response header for `bookmark`, or `undefined` if the request's cookie (`carried`) needs no update. */
-export function headerFor(
-  bookmark: string,
+/**
+ * Fetches the response header with the session's bookmark. `undefined`: there is no bookmark, or the request's cookie
+ * (`carried`) needs no update.
+ */
+export async function headerFor(
+  session: BookmarkSource,
   carrier: BookmarkCarrier,
   carried: string | undefined,
-): ResponseHeader | undefined {
+): Promise<ResponseHeader | undefined> {
+  const bookmark = await (carrier === "header" ? bookmarkSoon(session) : cookieBookmark(session));
+  if (bookmark === undefined) return undefined;
   if (carrier === "header") return [BOOKMARK_HEADER, bookmark];
   const maxAge = cookieMaxAge(bookmark, carried);
   if (maxAge === undefined) return undefined;

@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { ResponseHeader } from "./bookmark-carrier.ts";
+import type { HeaderSource, ResponseHeader } from "./bookmark-carrier.ts";
 
 type ResponseMethod = (...args: unknown[]) => unknown;
 
@@ -39,7 +39,7 @@ type SendMethodName = typeof SEND_METHODS[number];
  */
 export function addHeaderTo(
   response: NodeResponse,
-  header: () => Promise<ResponseHeader | undefined> | undefined,
+  header: HeaderSource,
   onMissed?: () => void,
 ): void {
   let buffered: BufferedResponse | undefined;
@@ -52,7 +52,9 @@ export function addHeaderTo(
     const method = response[name];
     response[name] = (...given) => {
       if (isReleased || isRefused(response, name, given)) return method.apply(response, given);
-      const promised = buffered !== undefined || response.headersSent ? undefined : header();
+      const promised = buffered !== undefined || response.headersSent
+        ? undefined
+        : header(response);
       if (buffered === undefined && promised === undefined) {
         if (name === "end") onMissed?.();
         return method.apply(response, given);
