@@ -15,8 +15,10 @@ import {
   hasStopped,
   isBehind,
   isReplaying,
+  lacksOnlyCutRecord,
   lagByLastFigure,
   type LagReading,
+  mayEndInCutRecord,
   needsNoComparison,
   positionOf,
   PRECISION_MS,
@@ -193,7 +195,9 @@ function compareWithSources(
   }
   known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
   if (primary && at - primary.at < recentMs(client)) {
-    return positionOf(primary) === positionOf(reading) ? 0 : atMostSince(reading, primary.at);
+    const hasAll = positionOf(primary) === positionOf(reading) ||
+      lacksOnlyCutRecord(reading.report, primary.report);
+    return hasAll ? 0 : atMostSince(reading, primary.at);
   }
   if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
   if (isReplaying(reading) || (receiving && possiblePrimaries(client, endpoint).length === 0)) {
@@ -254,11 +258,12 @@ function possiblePrimaries(client: HealthClient, replica: HealthEndpoint): Healt
   );
 }
 
-/** One that is in trouble or may be asleep is left alone. */
+/** One that is in trouble or may be asleep is left alone. One that has sent half a record has an open transaction. */
 export function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
+  const isAwake = replica.lagReading !== undefined && mayEndInCutRecord(replica.lagReading.report);
   return possiblePrimaries(client, replica).filter((one) =>
     !one.lastError && one.circuit.phase === "closed" &&
-    (one.connector.scalesToZero !== true || mayAskForPosition(client, one))
+    (one.connector.scalesToZero !== true || isAwake || mayAskForPosition(client, one))
   );
 }
 

@@ -53,6 +53,8 @@ export interface RoleReport {
    * next transaction id).
    */
   readonly transactions?: number;
+  /** @internal How many of those have ended. Only reported where the stream of changes may end inside a record. */
+  readonly endedTransactions?: number;
   /**
    * When the last transaction ended that the server received as a replica, in milliseconds by its primary's
    * clock.

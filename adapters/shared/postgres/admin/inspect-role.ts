@@ -78,6 +78,17 @@ const FOLLOWERS = `case when not standby then (
   ) end`;
 /** The transaction ID after the last completed one. A commit that waits for a synchronous replica is not complete. */
 const TRANSACTIONS = "txid_snapshot_xmax(txid_current_snapshot())::text";
+/**
+ * How many transaction IDs have ended, if the WAL ends with a page. Only then can its last record be cut: the WAL writer
+ * flushes whole pages (`XLogBackgroundFlush`, xlog.c). A standby's snapshot does not list the running transactions, so each
+ * ID is looked up, for up to 10,000 of them (our choice). Every page size is a multiple of 1024.
+ */
+const ENDED = `case when (case when standby then pg_last_wal_receive_lsn()
+    else pg_current_wal_flush_lsn() end - '0/0'::pg_lsn) % 1024 = 0 then (
+    select high - (select count(*) from generate_series(low, high - 1) as id where txid_status(id) = 'in progress')
+    from txid_current_snapshot() as seen, txid_snapshot_xmin(seen) as low, txid_snapshot_xmax(seen) as high
+    where high - low <= 10000
+  )::text end`;
 const REPLICATED = "extract(epoch from pg_last_xact_replay_timestamp()) * 1000";
 const WRITTEN = "case when not standby then (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::text end";
 /**
@@ -106,6 +117,7 @@ const ROLE_PARTS = {
   refuses: REFUSES_WRITES,
   followers: FOLLOWERS,
   transactions: TRANSACTIONS,
+  endedTransactions: ENDED,
   replicatedAt: REPLICATED,
   position: WRITTEN,
   reportedAt: NOW,
@@ -306,7 +318,13 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
     ...(typeof id === "string" && typeof name === "string" ? { database: { id, name } } : {}),
     ...(typeof reported.system === "string" ? { system: reported.system } : {}),
     ...(typeof reported.server === "string" ? { server: reported.server } : {}),
-    ...numbers(reported, ["transactions", "replicatedAt", "reportedAt", "replayedPosition"]),
+    ...numbers(reported, [
+      "transactions",
+      "endedTransactions",
+      "replicatedAt",
+      "reportedAt",
+      "replayedPosition",
+    ]),
   };
   if (recovering !== true) {
     const { replayedPosition } = reported;

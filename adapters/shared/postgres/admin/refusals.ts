@@ -53,6 +53,8 @@ const FUNCTIONS = [
   "txid_current",
   "txid_current_snapshot",
   "txid_snapshot_xmax",
+  "txid_snapshot_xmin",
+  "txid_status",
 ];
 
 /** With tables, of which only an error tells that they are refused. */

@@ -6,12 +6,14 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { lacksOnlyCutRecord } from "../../../../../src/health/rules/replication-lag.ts";
 import { MAX_LAG_MS } from "../checks/replicas.ts";
 import { type InspectedServer, type Inspection, serversIn } from "../facts.ts";
 
 /**
  * Sets `missingBytes` on stalled replicas. Under load a healthy replica is always slightly behind, so a replica that is
- * behind gets time to catch up and is inspected again.
+ * behind gets time to catch up and is inspected again. A replica that only waits for the rest of a WAL record gets a lag
+ * of 0.
  *
  * @param inspectAgain inspects the address with the given index
  */
@@ -24,7 +26,8 @@ export async function withStalled(
   if (primary === undefined || primaries.some(({ role }) => role.server !== primary.role.server)) {
     return inspections;
   }
-  return await Promise.all(inspections.map(async (inspection, index) => {
+  const compared = inspections.map((inspection) => withoutCutRecord(inspection, primary));
+  return await Promise.all(compared.map(async (inspection, index) => {
     if (
       !("servers" in inspection) ||
       inspection.servers.every((server) => missingWalBytes(server, primary) <= 0)
@@ -44,6 +47,16 @@ export async function withStalled(
     const [first, ...others] = inspection.servers;
     return { ...inspection, servers: [marked(first), ...others.map(marked)] as const };
   }));
+}
+
+function withoutCutRecord(inspection: Inspection, primary: InspectedServer): Inspection {
+  if (!("servers" in inspection)) return inspection;
+  const corrected = (server: InspectedServer): InspectedServer =>
+    lacksOnlyCutRecord(server.role, primary.role)
+      ? { ...server, vitals: { ...server.vitals, lagMs: 0 } }
+      : server;
+  const [first, ...others] = inspection.servers;
+  return { ...inspection, servers: [corrected(first), ...others.map(corrected)] };
 }
 
 /**
