@@ -1,11 +1,12 @@
 /**
  * Health checks that follow calls. A check at intervals would keep a database awake that scales to zero, and a managed
- * service bills it. Calls show that such an endpoint is healthy, but not how far a replica lags.
+ * service bills it. In Workers no timer runs one. Calls show that such an endpoint is healthy, but not how far a replica lags.
  *
  * @module
  */
 
 import { hasStopped, PRECISION_MS, STOPPED_AFTER_MS } from "./rules/replication-lag.ts";
+import { probesByClock } from "./probes/is-monitored.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { answeredCallAt } from "../topology/last-answer.ts";
 
@@ -22,12 +23,23 @@ const IDLE_INTERVALS = 1.5;
 const LAG_VALID_INTERVALS = 3;
 
 /** Whether calls to the endpoint decide when its lag is measured. With a single endpoint, no choice depends on that. */
-export function checksFollowCalls(
-  { endpoints, settings }: HealthClient,
-  { connector }: HealthEndpoint,
-): boolean {
-  return (connector.scalesToZero === true || connector.hasFixedRole === true) &&
-    endpoints.size > 1 && settings.probe.intervalMs > 0;
+export function checksFollowCalls(client: HealthClient, endpoint: HealthEndpoint): boolean {
+  const { endpoints, settings } = client;
+  return endpoints.size > 1 && settings.probe.intervalMs > 0 &&
+    (isCheckCostly(endpoint) || !probesByClock(client));
+}
+
+/** Whether a check would wake the database, or be billed. */
+function isCheckCostly({ connector }: HealthEndpoint): boolean {
+  return connector.scalesToZero === true || connector.hasFixedRole === true;
+}
+
+/**
+ * A read may go to replicas. Where no timer runs, it counts for the check of each: also of one that is only its fallback,
+ * or that it avoids.
+ */
+export function noteReplicaRead({ endpoints }: HealthClient): void {
+  for (const { probes } of endpoints.values()) probes.replicaReads++;
 }
 
 /**
@@ -50,6 +62,11 @@ export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, no
   const pauseMs = isLagging && !hasStopped(load)
     ? Math.min(intervalMs, STOPPED_AFTER_MS)
     : intervalMs;
+  // A client that is used only for a moment sends no more requests than its driver would.
+  const dueAt = Math.max(checkedAt, usage?.startedAt ?? now) + pauseMs;
+  if (!isCheckCostly(endpoint)) {
+    return probes.replicaReads >= (isLagging ? 1 : MIN_CALLS) ? dueAt : Infinity;
+  }
   const own = Math.min(calledAt(endpoint), endpoint.wantedAt);
   // The calls of others become known late, and a tick is rare: there the check may come a pause after the last call.
   if (now < client.tickedUntil || sharedMonitoring?.checksForAll() === true) {
@@ -58,8 +75,6 @@ export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, no
     return !isIdle && isInUseSince(client, last, checkedAt, now) ? checkedAt + pauseMs : Infinity;
   }
   if (!isLagging && endpoint.answered - probes.answeredBefore < MIN_CALLS) return Infinity;
-  // A client that is used only for a moment sends no more requests than its driver would.
-  const dueAt = Math.max(checkedAt, usage?.startedAt ?? now) + pauseMs;
   return own >= dueAt && now - own <= AWAKE_MS ? dueAt : Infinity;
 }
 
@@ -95,13 +110,17 @@ function isInUseSince(
   return now - lastCallAt <= AWAKE_MS && lastCallAt + unreportedMs > checkedAt;
 }
 
-/** Whether its lag figure is too old to be shown or scored. A stop holds until a check finds its end. */
+/**
+ * Whether its lag figure is too old to be shown or scored. A stop holds until a check finds its end. A Worker keeps its other
+ * figures: they may be those of a tick or of a read with `maxLagMs`, and the next reads renew them.
+ */
 export function hasOutdatedLag(
   client: HealthClient,
   endpoint: HealthEndpoint,
   now: number,
 ): boolean {
   const { load } = endpoint.member;
-  return load.lagMs !== undefined && checksFollowCalls(client, endpoint) && !hasStopped(load) &&
+  return load.lagMs !== undefined && isCheckCostly(endpoint) &&
+    checksFollowCalls(client, endpoint) && !hasStopped(load) &&
     now - endpoint.lagAt > LAG_VALID_INTERVALS * client.settings.probe.intervalMs;
 }

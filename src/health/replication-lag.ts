@@ -30,6 +30,7 @@ import {
 import { checksFollowCalls, hasOutdatedLag, mayAskForPosition } from "./checks-after-calls.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { detailsOfLastError } from "./unavailable-reason.ts";
+import { answeredAt } from "../topology/last-answer.ts";
 import { SILENCE_MS } from "../topology/rules/silence-limits.ts";
 
 /** How long a comparison takes at most, if the replica answers. */
@@ -117,8 +118,30 @@ function recordFigure(
   }
   const figure = lagMs > 0 && position !== undefined ? { lagMs, at, position } : { lagMs, at };
   recordLag(load, figure, isPrimaryDown(client) ? Infinity : applyDelayMs);
+  if (!load.replay || !hasStopped(load)) return;
+  const { first, last } = load.replay;
+  if (hasPrimaryAnswered(client, first.at)) {
+    load.replay = { first, last: { ...last, primaryAnswered: true } };
+  }
   // An idle client makes no check that would renew the finding. The next read that avoids the replica leads to one.
-  if (hasStopped(load) && checksFollowCalls(client, endpoint)) load.stoppedUntil = Infinity;
+  if (checksFollowCalls(client, endpoint)) load.stoppedUntil = Infinity;
+}
+
+/**
+ * Whether the primary has answered for about as long as a stop takes, while a replica stood still. After a failure that
+ * time begins again: a standby tries to reconnect only every 5 s (`wal_retrieve_retry_interval`).
+ */
+function hasPrimaryAnswered({ endpoints }: HealthClient, stillSince: number): boolean {
+  return [...endpoints.values()].some((one) => {
+    const wellSince = one.probes.doubtedAt > -Infinity ? one.healthSince : -Infinity;
+    return one.member.role === "primary" && one.health.state === "alive" &&
+      answeredAt(one) - Math.max(stillSince - PRECISION_MS, wellSince) >= STOPPED_AFTER_MS;
+  });
+}
+
+/** Whether the open reading is at the position of a figure that lagged. Only the primary's answer shows who is at fault. */
+export function isStanding({ lagReading, member }: HealthEndpoint): boolean {
+  return (member.load.replay?.last.position ?? NaN) === lagReading?.report.replayedPosition;
 }
 
 /** By the store's record. A replica then has nothing to replay, and has not stopped. */
@@ -188,7 +211,10 @@ function compareWithSources(
   const stoppedAt = primaryStoppedAt(client);
   known.lacks ??= sources.find((one) => isBehind(reading, one));
   const { lacks } = known;
+  const last = endpoint.member.load.replay?.last;
+  const mayAsk = asked === undefined && primariesToAsk(client, endpoint).length > 0;
   if (lacks) {
+    if (mayAsk && isStanding(endpoint) && !last?.primaryAnswered) return "open";
     if (receiving !== false && mayCatchUp(client, endpoint, lacks.at, asked)) return "open";
     const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
     return Math.max(0, Math.min(at, stoppedAt) - dataAt);
@@ -199,16 +225,18 @@ function compareWithSources(
       lacksOnlyCutRecord(reading.report, primary.report);
     return hasAll ? 0 : atMostSince(reading, primary.at);
   }
-  if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
+  if (mayAsk) return "open";
+  // A stalled replica's own figure is 0. Without the primary, that must not end the stop that another process has found.
+  if (last?.primaryAnswered && isStanding(endpoint)) {
+    return lagByLastFigure(last, reading);
+  }
   if (isReplaying(reading) || (receiving && possiblePrimaries(client, endpoint).length === 0)) {
     if ((lagMs ?? 0) <= TRANSIT_MS) return lagMs;
     if (at - (known.doubtedAt ?? -Infinity) >= PRECISION_MS) known.doubtedAt = at;
     return mayCatchUp(client, endpoint, known.doubtedAt ?? at, asked) ? "open" : lagMs;
   }
   if (stoppedAt - known.currentAt < LAST_CHECK_MS) return 0;
-  return primaryScalesToZero(client, endpoint)
-    ? lagByLastFigure(endpoint.member.load.replay?.last, reading)
-    : lagMs;
+  return primaryScalesToZero(client, endpoint) ? lagByLastFigure(last, reading) : lagMs;
 }
 
 /** The replica's own figure, lowered by the knowledge that it has all changes up to `currentAt`. */

@@ -43,7 +43,10 @@ const RANK_OF = {
   /** As in SWIM (Das, Gupta and Motivala, 2002): one failure, here or in another process, until the next answer. */
   "suspect": "suspect",
   "ejected": "ejected",
-  /** Its rows grow older without a bound, but it answers: it comes before a server that may not. */
+  /**
+   * Its rows grow older without a bound, but it answers: it comes before a server that may not. If it stopped while the
+   * primary answered, most reads do not consider it at all (`routing/stopped-replicas.ts`).
+   */
   "not replicating": "ejected",
   /** It has not answered often enough since a failure, and comes last in its tier. */
   "recovering": "usable",

@@ -52,6 +52,8 @@ export interface LagReport {
   readonly position?: number;
   /** @internal For how long it had been known to have stopped replicating. */
   readonly stoppedForMs?: number;
+  /** @internal The primary was seen to answer during that stop, so its failure is not the cause. */
+  readonly primaryAnswered?: boolean;
 }
 
 /** @internal The same with the instant of the measurement. */

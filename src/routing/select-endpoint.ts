@@ -18,6 +18,7 @@ import { awaitsComparison } from "../topology/uncompared-database.ts";
 import { endpointsOf } from "../topology/find-endpoints.ts";
 import { pickBest, rankFor } from "./ranking.ts";
 import { hasOpenedSince, noteChosen, noteWanted } from "../health/record-attempt.ts";
+import { noteReplicaRead } from "../health/checks-after-calls.ts";
 import { describeServer, RANK } from "../health/server-description.ts";
 
 /** Why no endpoint can take the call now. */
@@ -40,6 +41,7 @@ export function selectEndpoint(
   // would get its full load at once.
   if (client.ejections > 0) sweepIfDue(client, operation.now);
   const tiers = tiersFor(client, operation);
+  if (operation.work === "read" && operation.preference.mode !== "primary") noteReplicaRead(client);
   const chosen = pickBest(client, tiers, operation);
   if (!chosen) return whyNoEndpoint(client, tiers, operation.now);
   noteChosen(client, chosen, operation);

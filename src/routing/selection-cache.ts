@@ -15,6 +15,7 @@ import {
   missedRecently,
 } from "../topology/replication-positions.ts";
 import type { RoutingClient } from "./state.ts";
+import { withoutStopped } from "./stopped-replicas.ts";
 import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
 
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
@@ -32,7 +33,7 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
   const { bookmark, laggingReplicas, laggedAt = Infinity, work } = need;
   let tiers = usualTiers(client, need);
   if (work === "read" && need.preference.mode !== "primary") {
-    tiers = byLagAge(client, need, tiers);
+    tiers = byLagAge(client, need, withoutStopped(client, need, tiers));
   }
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (!bookmark || bookmark.isDropped || work === "write") return tiers;

@@ -76,6 +76,7 @@ function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string
     circuit.round,
     heldSince,
     lag?.stoppedForMs === undefined,
+    lag?.primaryAnswered,
     suspicion?.since,
     role?.role,
     role?.generation,

@@ -6,7 +6,7 @@
 
 import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";
-import { primariesToAsk, settleLag } from "../replication-lag.ts";
+import { isStanding, primariesToAsk, settleLag } from "../replication-lag.ts";
 import { wait } from "../../async/wait.ts";
 import { SILENCE_MS } from "../../topology/rules/silence-limits.ts";
 import { TRANSIT_MS } from "../rules/replication-lag.ts";
@@ -28,7 +28,7 @@ export async function compareLag(
 ): Promise<void> {
   const { client } = scope;
   if (settleLag(client, endpoint)) return;
-  if (!endpoint.replication?.lacks) {
+  if (!endpoint.replication?.lacks || isStanding(endpoint)) {
     const asking = Promise.all(primariesToAsk(client, endpoint).map((one) => probe(scope, one)));
     scope.keep(asking);
     await wait(scope, undefined, SILENCE_MS.lag, asking);

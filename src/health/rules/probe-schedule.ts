@@ -68,6 +68,8 @@ export interface ProbeHistory {
   foundFullAt: number;
   /** How many calls the endpoint had answered when the last check began. */
   answeredBefore: number;
+  /** How many reads since then have allowed replicas. */
+  replicaReads: number;
   /** The factor of the next interval, so that many processes do not check in step. */
   jitter: number;
 }
@@ -107,6 +109,7 @@ export function noProbes(): ProbeHistory {
     answeredAt: -Infinity,
     foundFullAt: -Infinity,
     answeredBefore: 0,
+    replicaReads: 0,
     jitter: 1,
     runningSince: undefined,
   };

@@ -8,7 +8,7 @@
 
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LagFigure } from "../../model/shared-state.ts";
-import type { LastRoleReport, Load } from "../../model/topology.ts";
+import type { LastRoleReport, Load, Member } from "../../model/topology.ts";
 
 /** How long WAL may take to reach a replica: a round trip between continents (our choice). */
 export const TRANSIT_MS = 250;
@@ -129,7 +129,11 @@ export function laterFigure(one: LagFigure | undefined, other: LagFigure): LagFi
   const [earlier, later] = other.at > one.at ? [one, other] : [other, one];
   if (earlier.stoppedForMs === undefined || !standsStill(earlier, later)) return later;
   const stoppedForMs = earlier.stoppedForMs + later.at - earlier.at;
-  return { ...later, stoppedForMs: Math.max(stoppedForMs, later.stoppedForMs ?? 0) };
+  return {
+    ...later,
+    stoppedForMs: Math.max(stoppedForMs, later.stoppedForMs ?? 0),
+    ...(earlier.primaryAnswered && { primaryAnswered: true }),
+  };
 }
 
 /**
@@ -158,6 +162,13 @@ export function hasStopped({ lagMs, stoppedUntil = 0 }: Load): boolean {
 /** Whether it has, by a finding that is recent enough for reads to avoid it. */
 export function isStillStopped(load: Load, now: number): boolean {
   return hasStopped(load) && now < (load.stoppedUntil ?? 0);
+}
+
+/** Whether it stopped while the primary answered, and no later report shows that it has replayed more. */
+export function isLeftBehind({ role, load, said: lastReport }: Member, now: number): boolean {
+  const { primaryAnswered, position = Infinity } = load.replay?.last ?? {};
+  return primaryAnswered === true && role !== "primary" && isStillStopped(load, now) &&
+    (lastReport?.report.replayedPosition ?? 0) <= position;
 }
 
 /** For how long it has been known to have stopped; `undefined`: it has not. */

@@ -16,10 +16,14 @@ export function recheckAt({ at, stoppedForMs }: LagFigure): number {
   return at + Math.min(RECHECK.maxMs, Math.max(RECHECK.minMs, RECHECK.ratio * stoppedForMs));
 }
 
-/** Whether a stop has begun, has ended or was due to be confirmed, or the next client needs the figure to find one. */
+/**
+ * Whether a stop has begun, has ended, was due to be confirmed or was first seen beside an answering primary, or the next
+ * client needs the figure to find one.
+ */
 export function isLagNews(stored: LagFigure | undefined, figure: LagFigure | undefined): boolean {
   if (!figure || figure === stored) return false;
   const isStopped = figure.stoppedForMs !== undefined;
+  if (figure.primaryAnswered && !stored?.primaryAnswered) return true;
   if (stored?.stoppedForMs !== undefined) return !isStopped || figure.at >= recheckAt(stored);
   return isStopped || (figure.lagMs >= STOPPED_AFTER_MS && (stored?.lagMs ?? 0) < STOPPED_AFTER_MS);
 }

@@ -126,6 +126,7 @@ const ENDPOINT: Schema<Omit<SharedEndpoint, "decision">> = {
     at: [readNumber, REQUIRED],
     position: readAmount,
     stoppedForMs: readAmount,
+    primaryAnswered: readFlag,
   },
   removed: readFlag,
 };

@@ -134,6 +134,7 @@ const LAG: Schema<LagReport> = {
   agoMs: [readMs, 0],
   position: readAmount,
   stoppedForMs: readAmount,
+  primaryAnswered: readFlag,
 };
 
 const ENDPOINT_REPORT: Schema<EndpointReport> = {

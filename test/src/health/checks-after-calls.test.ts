@@ -245,3 +245,86 @@ test("at a managed service that never sleeps, reads leave a replica whose lag gr
   await s.traffic(db, 20);
   expect(await s.traffic(db, 30)).toEqual(["a"]);
 });
+
+describe.each([["without a store", false], ["with a store that has no coordinator", true]])(
+  "a Worker's isolate %s, at servers that never sleep,",
+  (_, hasStore) => {
+    function worker(options: Partial<HoldfastOptions> = {}) {
+      const s = computes({ background: false, persistentIO: false });
+      for (const one of [s.a, s.b]) Object.assign(one, { scalesToZero: false });
+      const db = s.open({ ...options, ...!hasStore && { store: undefined } } as never);
+      return { ...s, db };
+    }
+
+    test.each(FAULTS)("leaves a replica that is %s, until it replicates again", async (fault) => {
+      const s = worker();
+      expect(await s.traffic(s.db, 15)).toEqual(["b"]);
+      s.stop(s.b, fault);
+      await s.traffic(s.db, 20);
+      expect(await s.traffic(s.db, 130)).toEqual(["a"]);
+      expect(await s.call(s.open), "a new isolate").toBe(hasStore ? "a" : "b");
+      s.faults.clear();
+      await s.traffic(s.db, 12);
+      expect(await s.traffic(s.db, 30)).toEqual(["b"]);
+    });
+
+    test.each(["secondaryPreferred", "primaryPreferred"] as const)(
+      "checks a replica once in an interval with %s, and not while idle",
+      async (readPreference) => {
+        const s = worker({ readPreference });
+        const { b } = await s.checksDuring(() => s.traffic(s.db, 65));
+        expect(b).toBeOneOf([5, 6]);
+        expect(await s.checksDuring(() => s.clock.advance(3_600_000))).toEqual({ a: 0, b: 0 });
+      },
+    );
+
+    test("makes no check in its first seconds", async () => {
+      const s = worker();
+      expect((await s.checksDuring(() => s.traffic(s.db, 8))).b).toBe(0);
+    });
+
+    test.each(
+      [
+        ["its reads need the primary", { readPreference: "primary" }],
+        ["probe.intervalMs is 0", { probe: { intervalMs: 0 } }],
+      ] as const,
+    )("makes no check if %s", async (__, options) => {
+      const s = worker(options);
+      expect((await s.checksDuring(() => s.traffic(s.db, 60))).b).toBe(0);
+    });
+  },
+);
+
+test("a Worker's isolate leaves the checks to its coordinator", async () => {
+  const s = computes({ background: false, persistentIO: false });
+  for (const one of [s.a, s.b]) Object.assign(one, { scalesToZero: false });
+  s.store.probes = true;
+  const db = s.open();
+  const { b } = await s.checksDuring(async () => {
+    for (let n = 0; n < 6; n++) {
+      const found = { role: { role: "replica", agoMs: 0 }, lag: { lagMs: 0, agoMs: 0 } } as const;
+      s.store.hear("coordinator", { id: "b", ...found });
+      await s.traffic(db, 10);
+    }
+  });
+  expect(b).toBe(0);
+});
+
+test("an open transaction of another process takes no reads from a replica, in an application that only reads", async () => {
+  const s = computes();
+  const times = () => ({ reportedAt: s.clock.now(), endedTransactions: 700 });
+  const since = s.clock.now();
+  s.a.report = () => ({ role: "primary", position: 16_384, ...times() });
+  s.b.report = () => ({
+    role: "replica",
+    receiving: true,
+    receivedPosition: 16_384,
+    replayedPosition: 16_340,
+    replicatedAt: since,
+    ...times(),
+  });
+  s.b.vitals = () => ({ lagMs: s.clock.now() - since });
+  const db = s.open();
+  expect(await s.traffic(db, 60, false)).toEqual(["b"]);
+  expect(statsOf({ db }, "b").lagMs).toBe(0);
+});

@@ -53,7 +53,7 @@ describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %
     expect(s.db.stats().alerts.firing).toEqual([]);
   });
 
-  test("is noticed by an idle client, and serves if no other server does", async () => {
+  test("is noticed by an idle client, and gets no read while the primary may return", async () => {
     const s = cluster({ alerts: { deliver: () => {} } });
     await s.servers(1_000);
     await s.clock.advance(100_000);
@@ -64,7 +64,10 @@ describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %
     s.c.die();
     expect(await s.servers(5_000)).toEqual(["a"]);
     s.a.die();
-    expect(await s.servers(5_000)).toEqual(["b"]);
+    const waiting = s.db.query("select 1");
+    await s.clock.advance(5_000);
+    s.a.revive();
+    expect((await s.clock.runUntil(waiting)).servedBy).toBe("a");
   });
 
   test.each(

@@ -137,7 +137,8 @@ describe("replication lag reported by other processes", () => {
     const stage = sharedStage();
     const lag = { lagMs: 60_000, agoMs: 0 };
     stage.store.hear("x", { id: "b", role: { role: "replica", agoMs: 0 }, lag });
-    const db = stage.isolate();
+    // With health checks, the isolate would measure the lag itself.
+    const db = stage.isolate({ probe: { intervalMs: 0 } });
     await read(stage, db);
     const lagOf = (): number | undefined =>
       db.stats().endpoints.find((one) => one.id === "b")?.lagMs;

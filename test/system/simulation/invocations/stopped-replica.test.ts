@@ -57,6 +57,9 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
     pausedAt = now();
     expect(await status(8)).toEqual([["replicationStopped"], true]);
     expect(await read(1)).toBe("db1");
+    primary.die();
+    world.clock.after(2_000, () => primary.revive());
+    expect(await read(1), "in a restart of the primary").toBe("db1");
     await world.runUntil(world.agenda.now + 400_000);
     expect(await read(1)).toBe("db1");
     expect(await status(1)).toEqual([["replicationStopped"], true]);
