@@ -24,9 +24,10 @@ const LAG_VALID_INTERVALS = 3;
 
 /** Whether calls to the endpoint decide when its lag is measured. With a single endpoint, no choice depends on that. */
 export function checksFollowCalls(client: HealthClient, endpoint: HealthEndpoint): boolean {
-  const { endpoints, settings } = client;
+  const { endpoints, settings, hooks } = client;
   return endpoints.size > 1 && settings.probe.intervalMs > 0 &&
-    (isCheckCostly(endpoint) || !probesByClock(client));
+    (isCheckCostly(endpoint) ||
+      !(probesByClock(client) || hooks.sharedMonitoring?.hasCoordinator() === true));
 }
 
 /** Whether a check would wake the database, or be billed. */

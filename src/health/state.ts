@@ -140,6 +140,8 @@ export interface SharedMonitoring {
   isMonitoredElsewhere(endpoint: HealthEndpoint): boolean;
   /** Whether this process is the one that probes for all. */
   checksForAll(): boolean;
+  /** Whether the store runs the health checks itself. */
+  hasCoordinator(): boolean;
   /** How long the first probe waits for the other processes' results. */
   waitMs(): number;
   /** Whether this process lacks the shared state, and a request for it is under way. */

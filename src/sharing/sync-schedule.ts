@@ -111,6 +111,7 @@ export function syncHooks(client: SharingClient, sharedState: SharedState): Part
       checksForAll: () => isProber(client),
       isLoading: () => isLoading(client, sharedState, client.runtime.clock.now()),
       waitMs: () => coldStartWaitMs(client),
+      hasCoordinator: () => sharedState.cached?.probes === true,
       onLagMeasured(endpoint: SharingEndpoint) {
         if (!hasLagNews(sharedState, endpoint)) return;
         client.hooks.checkFaults?.();

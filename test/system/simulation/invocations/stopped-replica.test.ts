@@ -58,9 +58,11 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
     expect(await status(8)).toEqual([["replicationStopped"], true]);
     expect(await read(1)).toBe("db1");
     primary.die();
-    world.clock.after(2_000, () => primary.revive());
-    expect(await read(1), "in a restart of the primary").toBe("db1");
+    let inRestart: string | undefined;
+    await lastOf(1, async (db) => inRestart = (await db.query("select 1")).servedBy);
+    primary.revive();
     await world.runUntil(world.agenda.now + 400_000);
+    expect(inRestart, "a read that began in a restart of the primary").toBe("db1");
     expect(await read(1)).toBe("db1");
     expect(await status(1)).toEqual([["replicationStopped"], true]);
     pausedAt = undefined;
@@ -68,6 +70,8 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
     expect(await status(1)).toEqual([[], undefined]);
     expect([...sent.values()]).toEqual([
       "replicationStopped firing",
+      "noPrimary firing",
+      "noPrimary resolved",
       "replicationStopped resolved",
     ]);
   },
