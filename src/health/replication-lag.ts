@@ -4,6 +4,7 @@
  * @module
  */
 
+import { lacksOnlyCutRecord, mayEndInCutRecord } from "../model/cut-record.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
@@ -15,10 +16,8 @@ import {
   hasStopped,
   isBehind,
   isReplaying,
-  lacksOnlyCutRecord,
   lagByLastFigure,
   type LagReading,
-  mayEndInCutRecord,
   needsNoComparison,
   positionOf,
   PRECISION_MS,
@@ -204,11 +203,10 @@ function compareWithSources(
   reading: LagReading,
   asked: Asked | undefined,
 ): number | undefined | "open" {
-  const { at, lagMs, report: { receiving } } = reading;
+  const { at, report: { receiving } } = reading;
   const known = progressOf(client, endpoint, reading);
   const sources = sourcesOf(client, endpoint, reading);
   const primary = sources.find((one) => one.report.role === "primary");
-  const stoppedAt = primaryStoppedAt(client);
   known.lacks ??= sources.find((one) => isBehind(reading, one));
   const { lacks } = known;
   const last = endpoint.member.load.replay?.last;
@@ -217,7 +215,7 @@ function compareWithSources(
     if (mayAsk && isStanding(endpoint) && !last?.primaryAnswered) return "open";
     if (receiving !== false && mayCatchUp(client, endpoint, lacks.at, asked)) return "open";
     const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
-    return Math.max(0, Math.min(at, stoppedAt) - dataAt);
+    return Math.max(0, Math.min(at, primaryStoppedAt(client)) - dataAt);
   }
   known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
   if (primary && at - primary.at < recentMs(client)) {
@@ -225,7 +223,19 @@ function compareWithSources(
       lacksOnlyCutRecord(reading.report, primary.report);
     return hasAll ? 0 : atMostSince(reading, primary.at);
   }
-  if (mayAsk) return "open";
+  return mayAsk ? "open" : lagWithoutPrimary(client, endpoint, reading, asked);
+}
+
+/** The lag of a replica that lacks no known position, if the primary cannot be asked for its present one. */
+function lagWithoutPrimary(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  reading: LagReading,
+  asked: Asked | undefined,
+): number | undefined | "open" {
+  const { at, lagMs, report: { receiving } } = reading;
+  const known = progressOf(client, endpoint, reading);
+  const last = endpoint.member.load.replay?.last;
   // A stalled replica's own figure is 0. Without the primary, that must not end the stop that another process has found.
   if (last?.primaryAnswered && isStanding(endpoint)) {
     return lagByLastFigure(last, reading);
@@ -235,7 +245,7 @@ function compareWithSources(
     if (at - (known.doubtedAt ?? -Infinity) >= PRECISION_MS) known.doubtedAt = at;
     return mayCatchUp(client, endpoint, known.doubtedAt ?? at, asked) ? "open" : lagMs;
   }
-  if (stoppedAt - known.currentAt < LAST_CHECK_MS) return 0;
+  if (primaryStoppedAt(client) - known.currentAt < LAST_CHECK_MS) return 0;
   return primaryScalesToZero(client, endpoint) ? lagByLastFigure(last, reading) : lagMs;
 }
 

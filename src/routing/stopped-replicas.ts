@@ -20,8 +20,8 @@ export function withoutStopped(
   tiers: readonly Tier[],
 ): readonly Tier[] {
   const { members, lastPrimary } = client.topology;
-  if (!members.some((one) => one.load.stoppedUntil)) return tiers;
   const isKept = (one: Member): boolean => !isLeftBehind(one, need.now);
+  if (members.every(isKept)) return tiers;
   // A former primary counts: its successor is being waited for.
   const primaries = members.filter((one) =>
     isKept(one) && (one.role !== "replica" || one.endpoint.id === lastPrimary?.id)

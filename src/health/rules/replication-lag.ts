@@ -6,7 +6,7 @@
  * @module
  */
 
-import type { RoleReport } from "../../model/role-report.ts";
+import { lacksOnlyCutRecord } from "../../model/cut-record.ts";
 import type { LagFigure } from "../../model/shared-state.ts";
 import type { LastRoleReport, Load, Member } from "../../model/topology.ts";
 
@@ -21,9 +21,6 @@ export const PRECISION_MS = 1_000;
 
 /** Without a new figure reads avoid a stopped replica for this long: two checks of an idle client. */
 export const STOPPED_VALID_MS = 120_000;
-
-/** Four times the WAL record of an index build, which holds 32 pages (our choice). More unreplayed WAL is a backlog. */
-const MAX_CUT_BYTES = 2 ** 20;
 
 /** A replica's report, with the lag that it measured itself. */
 export interface LagReading extends LastRoleReport {
@@ -65,23 +62,6 @@ export function needsNoComparison(reading: LagReading, recentMs: number): boolea
 export function isReplaying({ report, lagMs = 0 }: LagReading): boolean {
   const { receiving, receivedPosition = 0, replayedPosition = Infinity } = report;
   return receiving === true && lagMs > 0 && replayedPosition < receivedPosition;
-}
-
-/**
- * Whether all that the replica has left to replay may be the start of a record. While a transaction is open, the primary
- * sends whole pages, and the rest of the last record follows up to 15 s later (`LOG_SNAPSHOT_INTERVAL_MS`, bgwriter.c).
- */
-export function mayEndInCutRecord(
-  { endedTransactions, receivedPosition = 0, replayedPosition = Infinity }: RoleReport,
-): boolean {
-  const leftBytes = receivedPosition - replayedPosition;
-  return endedTransactions !== undefined && leftBytes > 0 && leftBytes <= MAX_CUT_BYTES;
-}
-
-/** Whether it lacks no more of the primary's WAL than that. A blocked commit can be as small, so the transactions decide. */
-export function lacksOnlyCutRecord(replica: RoleReport, primary: RoleReport): boolean {
-  return mayEndInCutRecord(replica) && replica.endedTransactions === primary.endedTransactions &&
-    (replica.receivedPosition ?? 0) >= (primary.position ?? Infinity);
 }
 
 /** Whether the replica lacks WAL that the source had. A lag of 0 says that it has replayed what it received. */
@@ -166,9 +146,9 @@ export function isStillStopped(load: Load, now: number): boolean {
 
 /** Whether it stopped while the primary answered, and no later report shows that it has replayed more. */
 export function isLeftBehind({ role, load, said: lastReport }: Member, now: number): boolean {
-  const { primaryAnswered, position = Infinity } = load.replay?.last ?? {};
-  return primaryAnswered === true && role !== "primary" && isStillStopped(load, now) &&
-    (lastReport?.report.replayedPosition ?? 0) <= position;
+  const last = load.replay?.last;
+  return last?.primaryAnswered === true && role !== "primary" && isStillStopped(load, now) &&
+    (lastReport?.report.replayedPosition ?? 0) <= (last.position ?? Infinity);
 }
 
 /** For how long it has been known to have stopped; `undefined`: it has not. */

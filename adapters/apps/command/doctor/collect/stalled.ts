@@ -6,7 +6,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { lacksOnlyCutRecord } from "../../../../../src/health/rules/replication-lag.ts";
+import { lacksOnlyCutRecord } from "../../../../../src/model/cut-record.ts";
 import { MAX_LAG_MS } from "../checks/replicas.ts";
 import { type InspectedServer, type Inspection, serversIn } from "../facts.ts";
 
