@@ -25,9 +25,9 @@ const LAG_VALID_INTERVALS = 3;
 /** Whether calls to the endpoint decide when its lag is measured. With a single endpoint, no choice depends on that. */
 export function checksFollowCalls(client: HealthClient, endpoint: HealthEndpoint): boolean {
   const { endpoints, settings, hooks } = client;
-  return endpoints.size > 1 && settings.probe.intervalMs > 0 &&
-    (isCheckCostly(endpoint) ||
-      !(probesByClock(client) || hooks.sharedMonitoring?.hasCoordinator() === true));
+  if (endpoints.size === 1 || settings.probe.intervalMs === 0) return false;
+  return isCheckCostly(endpoint) || (endpoint.probes.replicaReads > 0 && !probesByClock(client) &&
+    hooks.sharedMonitoring?.hasCoordinator() !== true);
 }
 
 /** Whether a check would wake the database, or be billed. */
@@ -66,7 +66,9 @@ export function lagCheckDueAt(client: HealthClient, endpoint: HealthEndpoint, no
   // A client that is used only for a moment sends no more requests than its driver would.
   const dueAt = Math.max(checkedAt, usage?.startedAt ?? now) + pauseMs;
   if (!isCheckCostly(endpoint)) {
-    return probes.replicaReads >= (isLagging ? 1 : MIN_CALLS) ? dueAt : Infinity;
+    return probes.replicaReads - probes.replicaReadsBefore >= (isLagging ? 1 : MIN_CALLS)
+      ? dueAt
+      : Infinity;
   }
   const own = Math.min(calledAt(endpoint), endpoint.wantedAt);
   // The calls of others become known late, and a tick is rare: there the check may come a pause after the last call.

@@ -359,7 +359,7 @@ async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<v
   probes.runningSince = startedAt;
   probes.requestedAt = Infinity;
   probes.answeredBefore = endpoint.answered;
-  probes.replicaReads = 0;
+  probes.replicaReadsBefore = probes.replicaReads;
   await probeAndReport(scope, endpoint);
   probes.runningSince = undefined;
   probes.endedAt = clock.now();

@@ -68,8 +68,9 @@ export interface ProbeHistory {
   foundFullAt: number;
   /** How many calls the endpoint had answered when the last check began. */
   answeredBefore: number;
-  /** How many reads since then have allowed replicas. */
+  /** How many of the client's reads have allowed replicas: so far, and when the last check began. */
   replicaReads: number;
+  replicaReadsBefore: number;
   /** The factor of the next interval, so that many processes do not check in step. */
   jitter: number;
 }
@@ -110,6 +111,7 @@ export function noProbes(): ProbeHistory {
     foundFullAt: -Infinity,
     answeredBefore: 0,
     replicaReads: 0,
+    replicaReadsBefore: 0,
     jitter: 1,
     runningSince: undefined,
   };
