@@ -117,7 +117,6 @@ const ROLE_PARTS = {
   refuses: REFUSES_WRITES,
   followers: FOLLOWERS,
   transactions: TRANSACTIONS,
-  endedTransactions: ENDED,
   replicatedAt: REPLICATED,
   position: WRITTEN,
   reportedAt: NOW,
@@ -138,6 +137,7 @@ const ROLE_PARTS = {
   unchangedSince: UNCHANGED_SINCE,
   databaseId: "(select oid::text from pg_database where datname = current_database())",
   databaseName: "current_database()::text",
+  endedTransactions: ENDED,
 } as const;
 
 /** With those of a full check. */
