@@ -6,8 +6,9 @@
  * @module
  */
 
+import { lacksOnlyCutRecord } from "../../model/cut-record.ts";
 import type { LagFigure } from "../../model/shared-state.ts";
-import type { LastRoleReport, Load } from "../../model/topology.ts";
+import type { LastRoleReport, Load, Member } from "../../model/topology.ts";
 
 /** How long WAL may take to reach a replica: a round trip between continents (our choice). */
 export const TRANSIT_MS = 250;
@@ -66,7 +67,8 @@ export function isReplaying({ report, lagMs = 0 }: LagReading): boolean {
 /** Whether the replica lacks WAL that the source had. A lag of 0 says that it has replayed what it received. */
 export function isBehind(reading: LagReading, source: LastRoleReport): boolean {
   const received = reading.lagMs === 0 ? reading.report.receivedPosition ?? 0 : 0;
-  return Math.max(positionOf(reading), received) < positionOf(source);
+  return Math.max(positionOf(reading), received) < positionOf(source) &&
+    !lacksOnlyCutRecord(reading.report, source.report);
 }
 
 /**
@@ -107,7 +109,11 @@ export function laterFigure(one: LagFigure | undefined, other: LagFigure): LagFi
   const [earlier, later] = other.at > one.at ? [one, other] : [other, one];
   if (earlier.stoppedForMs === undefined || !standsStill(earlier, later)) return later;
   const stoppedForMs = earlier.stoppedForMs + later.at - earlier.at;
-  return { ...later, stoppedForMs: Math.max(stoppedForMs, later.stoppedForMs ?? 0) };
+  return {
+    ...later,
+    stoppedForMs: Math.max(stoppedForMs, later.stoppedForMs ?? 0),
+    ...(earlier.primaryAnswered && { primaryAnswered: true }),
+  };
 }
 
 /**
@@ -136,6 +142,13 @@ export function hasStopped({ lagMs, stoppedUntil = 0 }: Load): boolean {
 /** Whether it has, by a finding that is recent enough for reads to avoid it. */
 export function isStillStopped(load: Load, now: number): boolean {
   return hasStopped(load) && now < (load.stoppedUntil ?? 0);
+}
+
+/** Whether it stopped while the primary answered, and no later report shows that it has replayed more. */
+export function isLeftBehind({ role, load, said: lastReport }: Member, now: number): boolean {
+  const last = load.replay?.last;
+  return last?.primaryAnswered === true && role !== "primary" && isStillStopped(load, now) &&
+    (lastReport?.report.replayedPosition ?? 0) <= (last.position ?? Infinity);
 }
 
 /** For how long it has been known to have stopped; `undefined`: it has not. */

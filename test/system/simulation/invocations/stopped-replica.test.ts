@@ -57,7 +57,12 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
     pausedAt = now();
     expect(await status(8)).toEqual([["replicationStopped"], true]);
     expect(await read(1)).toBe("db1");
+    primary.die();
+    let inRestart: string | undefined;
+    await lastOf(1, async (db) => inRestart = (await db.query("select 1")).servedBy);
+    primary.revive();
     await world.runUntil(world.agenda.now + 400_000);
+    expect(inRestart, "a read that began in a restart of the primary").toBe("db1");
     expect(await read(1)).toBe("db1");
     expect(await status(1)).toEqual([["replicationStopped"], true]);
     pausedAt = undefined;
@@ -65,6 +70,8 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
     expect(await status(1)).toEqual([[], undefined]);
     expect([...sent.values()]).toEqual([
       "replicationStopped firing",
+      "noPrimary firing",
+      "noPrimary resolved",
       "replicationStopped resolved",
     ]);
   },
