@@ -10,7 +10,6 @@ import { startGround, whyNoMatrix } from "../test/system/matrix/ground.ts";
 import { cellTable, type Entry, matrixTables } from "../test/system/matrix/page.ts";
 import { playCell } from "../test/system/matrix/play-cell.ts";
 import { BESIDE } from "../test/system/matrix/runtimes/beside.ts";
-import { whyNoNode20 } from "../test/system/matrix/runtimes/command.ts";
 import { RUNTIMES } from "../test/system/matrix/words.ts";
 import { textOf, writeOrCheck } from "./page-table.ts";
 
@@ -49,7 +48,7 @@ async function runAll(runtimes: ReadonlySet<string>): Promise<readonly Entry[]> 
 const args = process.argv.slice(2).filter((arg) => arg !== "--write");
 const runtimes = selectRuntimes(args);
 const unknown = args.filter((arg) => !RUNTIMES.some((runtime) => runtime === arg));
-const missing = [whyNoMatrix(), runtimes.has("node20") ? whyNoNode20() : undefined]
+const missing = [whyNoMatrix()]
   .filter((why) => why !== undefined);
 if (unknown.length > 0) missing.push(`No such runtime: ${unknown.join(", ")}`);
 if (missing.length > 0) {

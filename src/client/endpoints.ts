@@ -353,7 +353,6 @@ export async function closeClient(
   cancelAll(client.cancels);
   await Promise.all(closed);
   client.deadlineTimers.stop();
-  client.currentSession?.close();
 }
 
 /** Drains the pool. What has not finished within `limitMs` is cancelled. */

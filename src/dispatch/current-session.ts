@@ -51,10 +51,8 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   /** Whether a session with a tenant has ever been the current one (`adapters/shared/query-builders/prisma-guard.ts`). */
   hadTenant = false;
   readonly #runtime: Runtime;
-  /** Made at its first use: before Node 24 it makes every promise of the process slower. */
+  /** Made at its first use. */
   #local: AsyncLocal<Frame<S>> | undefined;
-  /** Whether a session has ever had other rights than the client. */
-  #hadIdentity = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -86,12 +84,6 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (!this.#local) return work();
     const entered = this.#entering(session?.["~defaults"], work);
     return this.#local.run({ session: session?.["~withoutSignal"]() }, entered);
-  }
-
-  close(): void {
-    // A timer of a tenant may still await a lazy statement with another tenant's rows. The storage of such a client is
-    // disabled when it is garbage-collected.
-    if (!this.#hadIdentity) this.#local?.disable();
   }
 
   /** Throws a `UsageError` if a call that loses the session would run with more rights, and nothing refuses it. */
@@ -142,7 +134,6 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
   /** Records that `work` begins in a session with these terms, and returns the function to run. */
   #entering<T>(terms: SessionTerms | undefined, work: () => T): () => T {
     const { aroundTenant } = this;
-    this.#hadIdentity ||= hasIdentity(terms);
     if (terms?.settings === undefined || tenantNames(terms).length === 0) return work;
     this.hadTenant = true;
     return aroundTenant ? () => aroundTenant(work) : work;

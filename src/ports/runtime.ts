@@ -34,8 +34,6 @@ export type InContext = <T>(work: () => T) => T;
 export interface AsyncLocal<T> {
   run<R>(value: T, work: () => R): R;
   getStore(): T | undefined;
-  /** Ends its cost for the process's promises, until the next `run`. */
-  disable(): void;
 }
 
 /** @internal The request of a platform that keeps a process running only for its requests. */

@@ -34,8 +34,6 @@ export type TenantRefusal = (session: SessionIdentity) => Error | undefined;
  * `dispatch/current-session.ts` implements it.
  */
 export interface SessionContext {
-  /** The client is closed: ends the cost of its sessions for the process's promises. */
-  close(): void;
   /** The session of the enclosing `withSession`, if there is one. */
   get(): { readonly "~defaults": SessionIdentity } | undefined;
   /**

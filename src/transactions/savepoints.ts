@@ -39,7 +39,6 @@ export class Savepoints {
   readonly #inTransactionTurn: InTurn;
   readonly #stack: SavepointStack;
   readonly #root: Scope = { maker: undefined, state: "running" };
-  #running = 0;
   /** The savepoints that have not ended, each with a promise of its end that never rejects. */
   readonly #unfinished = new Map<Scope, Promise<unknown>>();
   /** The last savepoint that was asked for in each scope. */
@@ -134,20 +133,17 @@ export class Savepoints {
 
   async #work<T>(scope: Scope, work: (scope: Scope) => Promise<T>): Promise<T> {
     scope.state = "running";
-    this.#running++;
     try {
       return await this.#start(scope, work);
     } finally {
       for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
       scope.state = "kept";
-      this.#running--;
       // A savepoint that was made through an outer handle, and outlasts this one, is no part of it.
       for (const inner of this.#unfinished.keys()) {
         if (inner.maker?.scope === scope) {
           inner.maker = { ...inner.maker, scope: inner.maker.handle };
         }
       }
-      if (this.#running === 0) this.#context?.disable();
     }
   }
 

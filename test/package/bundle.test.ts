@@ -31,7 +31,6 @@ const RUNTIMES = [
   "prerender",
   "next-render",
   "outside-request",
-  "shared-storage",
 ].map((
   name,
 ) => join("adapters", "shared", "runtimes", `${name}.js`));

@@ -5,7 +5,6 @@
  */
 
 import type { AsyncLocal } from "../../../src/ports/runtime.ts";
-import { SharedStorage } from "./shared-storage.ts";
 
 /** The part of `AsyncLocalStorage` that holdfast uses. */
 export interface AsyncLocalClass {
@@ -29,26 +28,15 @@ export function builtinModule<Module>(name: string): Partial<Module> | undefined
   }
 }
 
-function ofNode(): AsyncLocalClass | undefined {
-  return builtinModule<AsyncLocalGlobals>("node:async_hooks")?.AsyncLocalStorage;
-}
-
 /** Returns `AsyncLocalStorage` from `node:async_hooks`, or from the global scope as in Vercel's edge runtime. */
 export function asyncLocalClass(): AsyncLocalClass | undefined {
-  return ofNode() ?? (globalThis as AsyncLocalGlobals).AsyncLocalStorage;
+  return builtinModule<AsyncLocalGlobals>("node:async_hooks")?.AsyncLocalStorage ??
+    (globalThis as AsyncLocalGlobals).AsyncLocalStorage;
 }
 
-let ofProcess: SharedStorage | undefined;
-
-/** Creates a storage for Node, Deno or Bun. Falls back to {@link isolateLocal} in other runtimes. */
 export function asyncLocal<T>(): AsyncLocal<T> | undefined {
-  const Storage = ofNode();
-  if (Storage === undefined) return isolateLocal();
-  const storage = new Storage<T>();
-  // Only Node's implementation on async hooks has this field: the default before Node 24. Others cost nothing when unused.
-  if (!("kResourceStore" in storage)) return Object.assign(storage, { disable: () => {} });
-  ofProcess ??= new SharedStorage(() => new Storage());
-  return ofProcess.create();
+  const Storage = asyncLocalClass();
+  return Storage && new Storage<T>();
 }
 
 /**
@@ -59,18 +47,4 @@ export function asyncLocalFault(): string | undefined {
   const version = (globalThis as AsyncLocalGlobals).Bun?.version;
   if (version === undefined || !/^1\.3\.(?:[6-9]|\d\d)/.test(version)) return undefined;
   return `Bun ${version} loses the session of an ORM's query that an async function returns. Install Bun 1.4 or later`;
-}
-
-/**
- * Creates a storage for an edge isolate, with a `disable()` that does nothing. On Node that method removes the overhead
- * of tracking promises. In an isolate it would save nothing, and the native method throws.
- */
-export function isolateLocal<T>(): AsyncLocal<T> | undefined {
-  const Storage = asyncLocalClass();
-  const storage = Storage && new Storage<T>();
-  return storage && {
-    run: (value, work) => storage.run(value, work),
-    getStore: () => storage.getStore(),
-    disable: () => {},
-  };
 }

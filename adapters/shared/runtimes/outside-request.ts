@@ -23,8 +23,8 @@ interface AsyncHooks {
 const inSameContext: InContext = (work) => work();
 
 /**
- * On Node, a context with no value but `kept`. A new `AsyncResource` holds a copy of the context under symbols: since
- * Node 24 as one map, and before that under one symbol for each storage. Without them the context stays as it is.
+ * On Node, a context with no value but `kept`. A new `AsyncResource` holds a copy of the context as a map under a
+ * symbol. Without that the context stays as it is.
  */
 function contextWithOnly(kept: object | undefined): InContext {
   const Resource = builtinModule<AsyncHooks>("node:async_hooks")?.AsyncResource;
@@ -32,7 +32,6 @@ function contextWithOnly(kept: object | undefined): InContext {
   const resource = new Resource("holdfast");
   let storageOfKept: AsyncLocal<unknown> | undefined;
   for (const key of Object.getOwnPropertySymbols(resource)) {
-    if (key.description === "kResourceStore" && resource[key] !== kept) resource[key] = undefined;
     if (key.description !== "context_frame") continue;
     const frame = resource[key] as Partial<Map<AsyncLocal<unknown>, unknown>> | undefined;
     frame?.forEach?.((value, storage) => {
@@ -59,9 +58,6 @@ export function outsideAnyRender<T>(work: () => T): T {
   const resource = new Resource("holdfast");
   let run = (): T => outsideRender(work);
   for (const key of Object.getOwnPropertySymbols(resource)) {
-    if (key.description === "kResourceStore" && isReactRender(resource[key])) {
-      resource[key] = undefined;
-    }
     if (key.description !== "context_frame") continue;
     const frame = resource[key] as Partial<Map<AsyncLocal<unknown>, unknown>> | undefined;
     frame?.forEach?.((value, storage) => {

@@ -10,7 +10,7 @@
 
 import type { Clock, Runtime } from "../../../src/ports/runtime.ts";
 import { print, warn } from "./print.ts";
-import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
+import { asyncLocal, asyncLocalClass, builtinModule } from "./async-local.ts";
 import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { limitConnects } from "./connect-slots.ts";
@@ -72,7 +72,7 @@ const workerdRuntime: Omit<Runtime, "persistentIO"> = {
   uniqueId,
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,
-  asyncLocal: isolateLocal,
+  asyncLocal,
   bodyIn: replaceBody,
   print,
   warn,

@@ -19,7 +19,7 @@ export async function loadMinified(): Promise<typeof entry> {
       bundle: true,
       minify: true,
       platform: "node",
-      target: "node20",
+      target: "node26",
     });
     return createRequire(import.meta.url)(outfile) as typeof entry;
   } finally {

@@ -40,7 +40,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run test:properties -- --rounds 1 --seed 1 test/src/pool/rules",
   "npm run test:latest",
   "npm run test:versions",
-  "npm ci --prefix test/system/matrix/node-20 && npm run test:matrix -- --write",
+  "npm run test:matrix -- --write",
   "npm run test:platforms -- --event kill --way haproxy",
   "npm run test:platforms -- --update",
   "npm run test:platforms -- --default-timing --update",

@@ -113,7 +113,7 @@ describe.skipIf(missing)("a new instance", { timeout: 90_000 }, () => {
       const { entries, errors } = await run(runtime, address, () => both("pass"));
       expect(errors).toEqual({});
       const rows = await cluster.primary.query("select entry from writes");
-      expect(rows.map(({ entry }) => entry).toSorted()).toEqual(entries.toSorted());
+      expect(rows.map(({ entry }) => String(entry)).toSorted()).toEqual(entries.toSorted());
     });
 
     test.each([MISSPELT, "127.0.0.1"])("does not wait for %s", async (host) => {

@@ -17,7 +17,6 @@ const NO_OBJECTS = "there are no Durable Objects outside Cloudflare";
 const IMPOSSIBLE: Readonly<Record<ConnectorName, Partial<Record<RuntimeName, string>>>> = {
   postgres: { edge: "Vercel's edge runtime has no TCP" },
   pooled: {
-    node20: NO_OBJECTS,
     node26: NO_OBJECTS,
     deno: NO_OBJECTS,
     bun: NO_OBJECTS,
@@ -52,7 +51,6 @@ export const CONNECTOR_TITLES: Readonly<Record<ConnectorName, string>> = {
 
 /** As they are told to people. */
 export const RUNTIME_TITLES: Readonly<Record<RuntimeName, string>> = {
-  node20: "Node 20",
   node26: "Node 26",
   deno: "Deno",
   bun: "Bun",

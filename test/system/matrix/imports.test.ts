@@ -1,15 +1,11 @@
 /** The packed package installs offline, and each of its entries is imported on each runtime. */
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { installPacked, type PackedProject } from "../../package/packed.ts";
 import { RUNTIME_TITLES } from "./cells.ts";
 import { BESIDE } from "./runtimes/beside.ts";
-import { whyNoNode20 } from "./runtimes/command.ts";
 import { entriesOf, importAll, NO_IMPORT } from "./runtimes/imports.ts";
 import { type RuntimeName, RUNTIMES } from "./words.ts";
-
-const noNode20 = whyNoNode20();
-if (noNode20) console.error(noNode20);
 
 let project: PackedProject;
 beforeAll(async () => {
@@ -28,15 +24,8 @@ async function notImported(runtime: RuntimeName): Promise<readonly string[]> {
 }
 
 test.each(
-  RUNTIMES.filter((runtime) => runtime !== "node20")
-    .map((runtime) => [RUNTIME_TITLES[runtime], runtime] as const),
+  RUNTIMES.map((runtime) => [RUNTIME_TITLES[runtime], runtime] as const),
 )(
   "every entry is imported on %s",
   async (_, runtime) => expect(await notImported(runtime)).toEqual([]),
 );
-
-describe.skipIf(noNode20)(`with Node 20 ${noNode20 ?? ""}`, () => {
-  test("every entry is imported on Node 20", async () => {
-    expect(await notImported("node20")).toEqual([]);
-  });
-});

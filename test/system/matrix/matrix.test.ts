@@ -9,15 +9,13 @@ import { type Ground, startGround, whyNoMatrix } from "./ground.ts";
 import { type Entry, matrixTables } from "./page.ts";
 import { playCell } from "./play-cell.ts";
 import { BESIDE } from "./runtimes/beside.ts";
-import { whyNoNode20 } from "./runtimes/command.ts";
 import { IS_SHORT } from "../../support/short.ts";
 
 /** A limit against a hang: a cell has a hundred cases to play, and a busy machine. */
 const CELL_TIMEOUT_MS = 180_000;
 
 const missing = whyNoMatrix();
-const noNode20 = whyNoNode20();
-for (const why of [missing, noNode20]) if (why !== undefined) console.error(why);
+if (missing) console.error(missing);
 
 function named(cells: readonly Cell[]): [string, Cell][] {
   return cells.map((
@@ -30,7 +28,6 @@ function named(cells: readonly Cell[]): [string, Cell][] {
 
 /** Each connector at least once, and each runtime except Node 26, on which all other tests run. */
 const SHORT_CELLS = [
-  "postgres node20",
   "postgres deno",
   "postgres bun",
   "pooled workers",
@@ -62,21 +59,13 @@ describe.skipIf(missing)(`the matrix ${missing ?? ""}`, () => {
     return complaints;
   }
 
-  test.each(named(possible.filter(({ runtime }) => runtime !== "node20")))(
+  test.each(named(possible))(
     "%s",
     async (_, cell) => expect(await play(cell)).toEqual([]),
     CELL_TIMEOUT_MS,
   );
 
-  describe.skipIf(noNode20)(`with Node 20 ${noNode20 ?? ""}`, () => {
-    test.each(named(possible.filter(({ runtime }) => runtime === "node20")))(
-      "%s",
-      async (_, cell) => expect(await play(cell)).toEqual([]),
-      CELL_TIMEOUT_MS,
-    );
-
-    test.skipIf(IS_SHORT)("the documents have the tables of this run", () => {
-      expect(matrixTables(entries).map(checkTable)).toEqual(["", "", ""]);
-    });
+  test.skipIf(IS_SHORT)("the documents have the tables of this run", () => {
+    expect(matrixTables(entries).map(checkTable)).toEqual(["", "", ""]);
   });
 });

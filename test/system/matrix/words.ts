@@ -4,7 +4,6 @@
 
 /** Where the built package is tried. */
 export const RUNTIMES = [
-  "node20",
   "node26",
   "deno",
   "bun",

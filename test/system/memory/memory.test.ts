@@ -10,7 +10,6 @@ import { type Double, startDouble } from "../../adapters/connectors/neon/double.
 import { ground } from "../../adapters/integrations/pg/ground.ts";
 import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
-import { NODE_20, whyNoNode20 } from "../matrix/runtimes/command.ts";
 import { bundle } from "../workerd/bundle.ts";
 import { startWorkerd } from "../workerd/workerd.ts";
 import { CONTROL } from "./watcher.ts";
@@ -30,21 +29,18 @@ describe.skipIf(whyNoCluster())("what has ended is collected", () => {
   });
 
   test.for<[string, string, string[]]>([
-    ["Node 20", NODE_20, ["--expose-gc"]],
     ["Node 26", process.execPath, ["--expose-gc"]],
     ["Bun", "bun", ["run"]],
-  ])("in %s", async ([, command, args], { skip }) => {
-    if (command === NODE_20 && whyNoNode20()) skip(whyNoNode20());
-    // Node 20 runs no TypeScript. The folder is where the packages can be found.
+  ])("in %s", async ([, command, args]) => {
+    // The folder is where the packages can be found.
     const folder = mkdtempSync(join(ROOT, "node_modules/.memory-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const script = join(folder, "process.mjs"), entry = new URL("process.ts", import.meta.url);
     const forNode = { platform: "node", packages: "external" } as const;
     writeFileSync(script, await bundle(entry, {}, { ...forNode, conditions: [], plugins: [] }));
     const run = promisify(execFile)(command, [...args, script, JSON.stringify(await urls())]);
-    const { reachable, storages } = JSON.parse((await run).stdout);
+    const { reachable } = JSON.parse((await run).stdout);
     expect(reachable).toEqual([CONTROL]);
-    expect(storages).toBeLessThanOrEqual(1);
   });
 
   test("in workerd, also the work of a request that ends before it", async () => {

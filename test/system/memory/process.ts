@@ -18,9 +18,6 @@ for (const [name, play] of Object.entries(CASES)) {
     throw new Error(name, { cause });
   });
 }
-// Before Node 24, each promise has a value for each enabled AsyncLocalStorage.
-const storages = Object.getOwnPropertySymbols(Promise.resolve())
-  .filter(({ description }) => description === "kResourceStore").length;
 let reachable = watcher.reachable();
 for (let count = 0; count < MAX_COLLECTIONS && reachable.length > 1; count++) {
   await sleep(100);
@@ -29,4 +26,4 @@ for (let count = 0; count < MAX_COLLECTIONS && reachable.length > 1; count++) {
   reachable = watcher.reachable();
 }
 await application.db.close();
-process.stdout.write(JSON.stringify({ reachable, storages }), () => process.exit());
+process.stdout.write(JSON.stringify({ reachable }), () => process.exit());

@@ -158,8 +158,6 @@ export const values: readonly ConnectorCase[] = [
         `select '{"ids": [${id}]}'::jsonb as doc, '${id}'::json as id`,
       );
       same(String(row?.["id"]), id, "the integer");
-      // Node 20 cannot write it into JSON, and refuses the parameter.
-      if (!("rawJSON" in JSON)) return;
       const { rows } = await run(
         "select $1::jsonb::text as doc, $2::jsonb::text as alone, $3::int8 as id",
         [row?.["doc"], row?.["id"], row?.["id"]],

@@ -49,7 +49,6 @@ async function inEdge(project: string, task: Task): Promise<Told> {
 
 /** By name. */
 export const RUNTIME: Readonly<Record<RuntimeName, Runtime>> = {
-  node20: inProcess("node20"),
   node26: inProcess("node26"),
   deno: inProcess("deno"),
   bun: inProcess("bun"),
