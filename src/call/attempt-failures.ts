@@ -12,7 +12,6 @@ import { redact } from "../outcomes/redact.ts";
 import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
 import { countedAttempts, remainingMs } from "./operation.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
-import type { CallClient } from "./state.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";

@@ -7,7 +7,7 @@
 
 import { isWaking } from "../pool/reached.ts";
 import { answeredAt } from "../topology/last-answer.ts";
-import { afterAnswer, isRecent, joinRuns } from "./rules/failure-run.ts";
+import { afterAnswer, isRecent, joinRuns } from "../model/failure-run.ts";
 import { MOST_WINDOWS } from "./rules/probe-schedule.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 

@@ -35,7 +35,7 @@ import type { Ladder, LadderOptions } from "./rules/recovery-ladder.ts";
 import type { Ramp } from "./rules/slow-start.ts";
 import type { ProbeHistory } from "./rules/probe-schedule.ts";
 import type { RejoinStatus } from "../topology/rules/rejoin-status.ts";
-import type { FailureRun } from "./rules/failure-run.ts";
+import type { FailureRun } from "../model/failure-run.ts";
 
 /** How and when endpoints are probed. */
 export interface ProbeSettings extends HealthOptions {

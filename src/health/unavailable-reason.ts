@@ -12,7 +12,7 @@ import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
 import type { HealthEndpoint, LastError } from "./state.ts";
-import { afterAnswer, type FailureRun, joinRuns } from "./rules/failure-run.ts";
+import { afterAnswer, type FailureRun, joinRuns } from "../model/failure-run.ts";
 import { answeredAt } from "../topology/last-answer.ts";
 
 /** An error with what the database or the network reported. */

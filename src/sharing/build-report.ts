@@ -29,7 +29,7 @@ import { isManaged } from "../topology/presumed-primary.ts";
 import { databasesToShare } from "../topology/uncompared-database.ts";
 import { isProber } from "./monitor-lease.ts";
 import { sentFailures } from "./rules/failure-record.ts";
-import type { FailureRun } from "../health/rules/failure-run.ts";
+import type { FailureRun } from "../model/failure-run.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /**

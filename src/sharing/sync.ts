@@ -27,7 +27,7 @@ import { hasRecordedAnswer, isFresh, noteInterval, STORE_CIRCUIT } from "./share
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import { warn } from "../observability/warnings.ts";
-import { renews } from "../health/rules/failure-run.ts";
+import { renews } from "../model/failure-run.ts";
 import { isInLongOutage } from "../health/long-outage.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */

@@ -11,7 +11,7 @@ import { agedPauseMs, type StepContext } from "../../../src/sharing/rules/shared
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
 import { stepSharedState } from "../../../src/sharing/rules/step.ts";
 import type { EndpointReport, Report, Snapshot } from "../../../src/model/shared-state.ts";
-import { isRecent } from "../../../src/health/rules/failure-run.ts";
+import { isRecent } from "../../../src/model/failure-run.ts";
 
 /** The current time, and the rules and random number for the state update. */
 export interface MergeContext {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { afterAnswer, type FailureRun, joinRuns, renews } from "../../health/rules/failure-run.ts";
+import { afterAnswer, type FailureRun, joinRuns, renews } from "../../model/failure-run.ts";
 import type { Report, SentFailures } from "../../model/shared-state.ts";
 import { changesOf, openChange } from "./changes.ts";
 import type { Cluster, SharedEndpoint } from "./state.ts";

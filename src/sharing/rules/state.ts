@@ -18,7 +18,7 @@ import type {
   SentAlert,
   StateChange,
 } from "../../model/shared-state.ts";
-import type { FailureRun } from "../../health/rules/failure-run.ts";
+import type { FailureRun } from "../../model/failure-run.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;

@@ -75,7 +75,7 @@ describe("the guide's ConnectionConfig", () => {
 
   test("retry_attempts: a failing write makes exactly 3 attempts", async () => {
     const retry = RetryStrategy.exponential({ maxAttempts: 3 });
-    const s = stage({ execution: { retry }, circuit: { consecutiveFailures: 100 } });
+    const s = stage({ execution: { retry }, buffer: { windowMs: 0 } });
     s.a.die();
     expect(await errorOf(s, s.db.query("insert into t values (1)"))).toMatchObject({
       code: "UNAVAILABLE",

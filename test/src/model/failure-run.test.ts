@@ -5,7 +5,7 @@ import {
   isRecent,
   joinRuns,
   renews,
-} from "../../../../src/health/rules/failure-run.ts";
+} from "../../../src/model/failure-run.ts";
 
 const run = (since: number, lastAt = since): FailureRun => ({
   since: since * 1_000,
