@@ -68,7 +68,10 @@ function warnIfChanged(
   const [fault, because] = faultOf(client, endpoint) ?? [];
   const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
   const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
-  if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) return;
+  // Without its primary, a replica's stop is no fault, and has not ended either.
+  const isBack = hasAnswered && isWell(endpoint) &&
+    !(before === STOPPED && hasStopped(endpoint.member.load));
+  if (fault === before || (fault === undefined && !isBack)) return;
   // The server that an operator has chosen stays barred until its next report.
   const isChosen = before === DISPUTED && client.topology.assignment?.to === id;
   if (isChosen && fault !== undefined && isBarred(endpoint.member.role)) return;

@@ -47,6 +47,7 @@ export class Subscriptions implements SubscriptionSet {
   /** The channels whose subscribers the connection has yet to be compared with. */
   readonly #changed = new Set<string>();
   #connection: ListeningConnection | undefined;
+  readonly #startedAt: number;
   #failures = 0;
   #foundWaking = false;
   /** Whether the loop waits for something that a new subscriber cannot end: a login, an answer or a backoff. */
@@ -58,6 +59,7 @@ export class Subscriptions implements SubscriptionSet {
     this.#sets = sets.add(this);
     this.#scope = scope;
     this.runtime = scope.runtime;
+    this.#startedAt = scope.runtime.clock.now();
   }
 
   add(subscriber: Subscriber): void {
@@ -225,10 +227,12 @@ export class Subscriptions implements SubscriptionSet {
 
   /** Whether the failures look like an outage, and not like a wrong address. */
   get #isServerExpected(): boolean {
-    const { topology, endpoints, settings: { buffer } } = this.#scope.client;
+    const { topology, endpoints, settings: { buffer, maxConnectWaitMs } } = this.#scope.client;
+    const waitsForRestart = buffer.waitsForRecovery &&
+      this.runtime.clock.now() - this.#startedAt < Math.min(buffer.windowMs, maxConnectWaitMs);
     return topology.lastPrimary !== undefined || this.#foundWaking ||
       [...endpoints.values()].some((one) =>
-        isWaking(one) || (buffer.waitsForRecovery && one.hasSeemedToRestart)
+        isWaking(one) || (waitsForRestart && one.hasSeemedToRestart)
       );
   }
 

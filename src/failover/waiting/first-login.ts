@@ -40,7 +40,10 @@ export async function mayRepeatLogin(
   for (const endpoint of isFirst ? awaited : []) {
     const advice = isUnheardOf(client, endpoint) ? `. ${CHECK_ADDRESS}` : "";
     const code = codeOf(endpoint.lastError);
-    warn(client, `logins at endpoint "${endpoint.id}" fail (${code}), so connect() waits${advice}`);
+    warn(
+      client,
+      `logins at endpoint "${endpoint.id}" fail (${code}), so its clients wait${advice}`,
+    );
   }
   return awaited.length > 0;
 }

@@ -89,5 +89,5 @@ export function describeWait(client: FailoverClient, operation: FailoverOperatio
   if (outages !== "") return `. The call did not wait, because ${outages}`;
   if (client.waitQueue.limits.expectsFailover || !isUnreached(client)) return "";
   return ". The call did not wait, because no server is known to have answered there: check the address, or set " +
-    "buffer.windowMs to wait anyway";
+    "buffer: {} to wait anyway";
 }

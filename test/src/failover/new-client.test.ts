@@ -148,6 +148,17 @@ describe.each([["a process", true], ["a request", false]])("in %s", (_, isLastin
     },
   );
 
+  test("a first listen() at a wrong port fails after the wait, also without a timeout", async () => {
+    const s = start(ofNetwork("ECONNREFUSED"));
+    const listening = s.db.listen("news", () => {}, { timeoutMs: 3_600_000 }).catch((error) =>
+      error
+    );
+    expect(await s.clock.runUntil(listening, 35_000)).toMatchObject({
+      networkCode: "ECONNREFUSED",
+    });
+    expect(s.clock.now()).toBeGreaterThanOrEqual(29_000);
+  });
+
   test("after a minute of failures calls no longer wait, and an hour later they do", async () => {
     const s = start(ofNetwork("ECONNREFUSED"));
     await s.errorOfWrite();

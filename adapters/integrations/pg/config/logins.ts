@@ -35,7 +35,7 @@ import type { TlsPlan } from "../../../shared/postgres/config/tls.ts";
 import { tlsMessages } from "../../../shared/postgres/protocol/failure.ts";
 import { opener } from "../../../connectors/postgres/connector/open.ts";
 import { connectorTo } from "../../../connectors/postgres/postgres.ts";
-import { toMs } from "../../../shared/query-builders/session.ts";
+import { optionsOf } from "./source.ts";
 
 /** The pause before a first login is repeated. Many new instances must not overload a server that is starting (our choice). */
 const LOGIN_PAUSE_MS = 1_000;
@@ -82,9 +82,8 @@ export class NewClients {
   async #logInFirst(): Promise<void> {
     const client = this.#client;
     const { runtime: { clock }, settings: { buffer, execution } } = client;
-    // After `connectionTimeoutMillis` the caller has had its error.
-    const timeoutMs = this.#logins[0]?.timeoutMs || Infinity;
-    const lastPauseAt = clock.now() + Math.min(buffer.windowMs - LOGIN_PAUSE_MS, timeoutMs);
+    const limitMs = Math.min(buffer.windowMs - LOGIN_PAUSE_MS, this.#logins[0]?.maxWaitMs ?? 0);
+    const lastPauseAt = clock.now() + limitMs;
     for (let most = this.#mostFirstLogins(); !this.#hasLoggedIn; most = 1) {
       const attempts = this.#logins.map((login) =>
         login.attempt(execution.timeout.connectionMs, most)
@@ -217,9 +216,13 @@ export class ServerLogin {
     this.connector = { ...plain, connect, opensAtOnce };
   }
 
-  /** The configuration's `connectionTimeoutMillis`; 0: none. */
-  get timeoutMs(): number {
-    return toMs(this.#current().config.connectionTimeoutMillis);
+  /**
+   * For how long the configuration lets a pause before another first login begin. `pg` ends the wait at
+   * `connectionTimeoutMillis` with its own error. Nothing would end it at `query_timeout`, so the last pause ends before that.
+   */
+  get maxWaitMs(): number {
+    const { connectionTimeoutMillis, query_timeout: queryMs } = optionsOf(this.#current());
+    return Math.min(connectionTimeoutMillis || Infinity, (queryMs || Infinity) - LOGIN_PAUSE_MS);
   }
 
   /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share up to `most` logins. */

@@ -38,8 +38,8 @@ const MESSAGES: Readonly<Record<string, string>> = {
   ENOTFOUND: "The server's name is not known",
   ENOENT: "The socket file does not exist",
   EAI_AGAIN: "The DNS lookup failed",
-  ERR_ACCESS_DENIED: "The process may not use the network: start it with --allow-net",
-  EPERM: "The process may not connect there. On Deno, start it with --allow-net",
+  ERR_ACCESS_DENIED: "The process lacks the permission --allow-net for a connection",
+  EPERM: "The process lacks the permission (on Deno --allow-net) for a connection",
   TLS_HANDSHAKE: UNTRUSTED_IN_WORKER,
   // The code of postgres.js 4.
   TLS_HANDSHAKE_FAILED: UNTRUSTED_IN_WORKER,

@@ -73,6 +73,18 @@ describe.skipIf(whyNoCluster())("the first logins of a pool", () => {
       });
     });
 
+    test("end before query_timeout", async () => {
+      const { proxy } = await start();
+      const pool = new Pool({
+        connectionString: remoteUrl(proxy.via(server.url)),
+        query_timeout: 900,
+      });
+      onTestFinished(() => pool.end());
+      await proxy.behave({ kind: "acceptThenClose" });
+      expect(failed(await burst(pool, 1))).toHaveLength(1);
+      expect(proxy.accepted).toBe(1);
+    });
+
     test("are not repeated in an outage that the store knows as long", async () => {
       const { proxy } = await start();
       let skippedMs = 0;
