@@ -22,6 +22,7 @@ import { sendText } from "../pool/send.ts";
 import { reportAfterProbe } from "./attribute-failure.ts";
 import { isSent } from "./deferred-login.ts";
 import { describeNow } from "../health/server-description.ts";
+import type { CallClient } from "./state.ts";
 
 /**
  * No connection came within `pool.acquireTimeoutMs`: all are in use (`exhausted`), or the endpoint has not accepted a
@@ -46,12 +47,12 @@ export function acquireTimeout(
     atAddress(endpoint)
   } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
   const failure = unsent("unavailable", message);
-  return isAcquireTimeoutGiven ? failure : asMove(failure);
+  return isAcquireTimeoutGiven ? failure : asMove(failure, scope.client);
 }
 
-/** Exempts an unsent call from the retry budget, which a burst at a failing server empties. */
-function asMove(failure: LocalFailure): LocalFailure {
-  return Object.assign(failure, { isMove: true });
+/** Exempts an unsent call from the default retry budget, which a burst at a failing server empties. */
+function asMove(failure: LocalFailure, { settings }: CallClient): LocalFailure {
+  return Object.assign(failure, { isMove: !settings.hasOwnRetryBudget });
 }
 
 /**
@@ -133,7 +134,7 @@ export function endpointSilent(attempt: RunningAttempt): LocalFailure {
   const message = "The server fell silent";
   const failure = new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
   const isMove = executed === "no" && attempt.endpoint.answered === 0;
-  return isMove ? asMove(failure) : failure;
+  return isMove ? asMove(failure, attempt.operation.scope.client) : failure;
 }
 
 /**
@@ -163,7 +164,7 @@ export function noLongerServes(
 ): LocalFailure {
   const { reasons, role } = describeNow(operation.scope.client, endpoint);
   const message = `Endpoint "${endpoint.id}" (${reasons[0] ?? role}) can no longer serve this call`;
-  return asMove(unsent(kind, message));
+  return asMove(unsent(kind, message), operation.scope.client);
 }
 
 /**

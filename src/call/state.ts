@@ -43,6 +43,8 @@ import type { Connector } from "../ports/connector.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings, ColumnSettings {
+  /** A retry budget other than the default one also limits the unsent calls that leave a failing server. */
+  readonly hasOwnRetryBudget: boolean;
   readonly execution: ExecutionStrategy;
   /** That of the first endpoint's connector, or `Infinity`. */
   readonly maxConnectWaitMs: number;

@@ -70,6 +70,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     retry: read(retry, readRetry) ?? DEFAULT_RETRY,
   };
   const circuit = group("circuit");
+  const retryBudget = group("retryBudget");
   const outlier = group("outlier");
   const recovery = group("recovery");
   const logQueries = read(given["logQueries"], readQueryLog);
@@ -85,7 +86,10 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     maxConnectWaitMs: first?.maxConnectWaitMs ?? Infinity,
     knownAddress: first?.knownAddress,
     circuit,
-    retryBudget: group("retryBudget"),
+    retryBudget,
+    hasOwnRetryBudget: Object.entries(retryBudget).some(([key, value]) =>
+      value !== RULES.retryBudget[key]?.default
+    ),
     hedge: read(given["hedge"], readHedge),
     pool: {
       ...readPool(inspector, given["pool"]),
@@ -172,13 +176,16 @@ function refuseWithoutCapability(
   needs("hedgedReads", "hedge", hedge !== undefined);
 }
 
+/** As in pg-pool and postgres.js. */
+export const USUAL_POOL_MAX = 10;
+
 /** Three limits have no default. The pool then begins with these values, and adapts them. */
 function readPool(inspector: Inspector, value: unknown): Settings["pool"] {
   const pool = inspector.group<Settings["pool"]>("pool", value, RULES.pool);
   const { max, maxConnecting, acquireTimeoutMs } = pool as Partial<Settings["pool"]>;
   return {
     ...pool,
-    max: max ?? 10,
+    max: max ?? USUAL_POOL_MAX,
     isMaxDefault: max === undefined,
     maxConnecting: maxConnecting ?? 2,
     isMaxConnectingDefault: maxConnecting === undefined,

@@ -154,7 +154,6 @@ export interface PoolOptions {
    * @range {0 to 10_000} count
    */
   readonly min?: number;
-  // As in pg-pool and postgres.js.
   /**
    * Most connections to one endpoint.
    * @default none: 10, or the `max` of a `holdfast/pg` pool if that is larger

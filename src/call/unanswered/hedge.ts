@@ -257,8 +257,8 @@ function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: numbe
 }
 
 /** Whether the read can still move if the retry budget refuses its copy (`endpointSilent`). */
-function movesWithoutBudget<R>({ lease, endpoint }: Attempt<R>): boolean {
-  return !lease && endpoint.answered === 0;
+function movesWithoutBudget<R>({ lease, endpoint, operation }: Attempt<R>): boolean {
+  return !lease && endpoint.answered === 0 && !operation.scope.client.settings.hasOwnRetryBudget;
 }
 
 /** Limits the silence of a sent read that gets no copy. Returns when to check again. */

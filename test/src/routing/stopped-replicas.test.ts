@@ -186,3 +186,17 @@ test("a client without the primary's address keeps reading from a replica that i
   const db = s.open({ store: s.store, endpoints: [{ id: "b", connector: s.b }] });
   expect(await s.clock.runUntil(s.read(db))).toBe("b");
 });
+
+test("a stopped replica is not logged as back when the primary goes down", async () => {
+  const lines: string[] = [];
+  const s = pair({ background: true, warn: (line) => void lines.push(line) }, {
+    readPreference: "secondaryPreferred",
+    warnings: true,
+  });
+  await s.findStop();
+  await s.inOutage(s.read);
+  await s.reads(15);
+  expect(lines.filter((line) => line.includes('"b"'))).toEqual([
+    'holdfast: endpoint "b" has stopped replicating',
+  ]);
+});

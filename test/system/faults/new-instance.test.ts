@@ -22,8 +22,8 @@ import { createHoldfast } from "../../../mod.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** Reserved, so it never resolves (RFC 6761). */
-const MISSPELT = "db.invalid";
+/** Its label is too long for DNS, so the lookup fails without asking a name server, which may be slow. */
+const MISSPELT = `${"x".repeat(64)}.invalid`;
 
 const path = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 const PROGRAM = path("new-instance-program.ts");
@@ -116,9 +116,12 @@ describe.skipIf(missing)("a new instance", { timeout: 90_000 }, () => {
       expect(rows.map(({ entry }) => String(entry)).toSorted()).toEqual(entries.toSorted());
     });
 
-    test.each([MISSPELT, "127.0.0.1"])("does not wait for %s", async (host) => {
-      expect(await errorsAt(runtime, host)).not.toEqual([]);
-    });
+    test.each([["an unknown host", MISSPELT], ["loopback", "127.0.0.1"]])(
+      "does not wait for %s",
+      async (_, host) => {
+        expect(await errorsAt(runtime, host)).not.toEqual([]);
+      },
+    );
   });
 
   test.each(Object.entries(WITHOUT_NETWORK))(

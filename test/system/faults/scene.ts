@@ -3,10 +3,11 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { createHoldfast, type Holdfast, type HoldfastEvent, OPTION_TABLE } from "../../../mod.ts";
+import { createHoldfast, type Holdfast, type HoldfastEvent } from "../../../mod.ts";
 import { type Cluster, type ClusterNode, startCluster, until } from "../../support/cluster/mod.ts";
 import { connectionsWithin, counted } from "./connections.ts";
 import { type FailedRead, Readers, SLOW_MS, THINGS } from "./readers.ts";
+import { USUAL_POOL_MAX } from "../../../src/options/resolve.ts";
 
 /** How long a fault lasts. */
 const FAULT_MS = 3_000;
@@ -16,7 +17,7 @@ const WARM_READS = 300;
 const PATIENCE_MS = 60_000;
 
 /** The most connections a holdfast of default options may have on one server. */
-const MOST_CONNECTIONS = OPTION_TABLE["pool.max"].default ?? 0;
+const MOST_CONNECTIONS = USUAL_POOL_MAX;
 
 /** Something done from outside to the struck replica, and its undoing. Each resolves when it is done. */
 export interface Fault {

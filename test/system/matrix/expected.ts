@@ -35,7 +35,7 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    faults: ["connection refused", "unknown host"],
+    faults: ["connection refused"],
     connectors: ["neon", "planetscale"],
     runtimes: ["workers", "durable-object"],
     meaning: "disconnected endpoint unknown",

@@ -16,6 +16,8 @@ const READS = `await Promise.all(Array.from(
 const WITH_STORE = (blocksIn("README.md").find(isWorker)?.text ?? "")
   .replace("holdfast/postgres", "holdfast/neon")
   .replace(READ, READS);
+/** With one URL, the cookie has to be asked for. */
+const WITH_COOKIE = WITH_STORE.replace("{ fetch }", '{ fetch }, { bookmark: "cookie" }');
 const WITHOUT_STORE = WITH_STORE.replace(/.*(?:store: |class HoldfastCoordinator).*\n/g, "");
 
 describe.skipIf(whyNoCluster())("reads with a cookie take one request each", () => {
@@ -30,7 +32,7 @@ describe.skipIf(whyNoCluster())("reads with a cookie take one request each", () 
   test.each([
     ["a replica and a store", WITH_STORE, true],
     ["a replica", WITHOUT_STORE, true],
-    ["one URL and a store", WITH_STORE, false],
+    ["one URL and a store", WITH_COOKIE, false],
   ])("with %s", async (_, contents, hasReplica) => {
     await using main = await startDouble(cluster.primary.port);
     await using copy = await startDouble(cluster.replicas[0]?.port ?? 0);
@@ -44,7 +46,7 @@ describe.skipIf(whyNoCluster())("reads with a cookie take one request each", () 
       // Here a binding has the name of its class.
       entry: { text: text.replace("as HoldfastCoordinator", "as HOLDFAST") },
       isolates: 3,
-      objects: contents === WITH_STORE ? ["HOLDFAST"] : [],
+      objects: contents === WITHOUT_STORE ? [] : ["HOLDFAST"],
       bindings: { DATABASE_URL: main.options(), REPLICA_URL: hasReplica ? copy.options() : "" },
     });
 

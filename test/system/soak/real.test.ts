@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { OPTION_TABLE } from "../../../mod.ts";
 import { type Cluster, startProxy, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { connectionsOf, connectionsWithin } from "../faults/connections.ts";
 import { startThings } from "../faults/scene.ts";
@@ -9,6 +8,7 @@ import { seeded } from "../../support/virtual.ts";
 import { type Measured, ReaderProcess } from "./orders.ts";
 import { type Post, strikeFor } from "./real-faults.ts";
 import { IS_SHORT } from "../../support/short.ts";
+import { USUAL_POOL_MAX } from "../../../src/options/resolve.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -60,7 +60,7 @@ describe.skipIf(missing)(`a client under real faults ${missing ?? ""}`, () => {
       if (node !== cluster.primary) await servesAgain(reader, node.name);
     }
     const after = await reader.measure("rest");
-    const most = OPTION_TABLE["pool.max"].default ?? 0;
+    const most = USUAL_POOL_MAX;
     const connections = await connectionsWithin(cluster, most);
     console.log(figures(faults, before, after));
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { OPTION_TABLE } from "../../../mod.ts";
 import { held } from "./memory.ts";
 import { VirtualHour } from "./virtual-hour.ts";
+import { USUAL_POOL_MAX } from "../../../src/options/resolve.ts";
 
 const HALF_AN_HOUR_MS = 30 * 60_000;
 /** The longest fault, the longest pause of a circuit, and a failed call's deadline: over. */
@@ -43,7 +43,7 @@ test("an hour of virtual faults leaves no timer, no connection and no memory beh
   for (const { id, circuit, inFlight, pool } of stats.endpoints) {
     expect({ id, circuit, inFlight, waiting: pool.waiting, inUse: pool.inUse })
       .toEqual({ id, circuit: "closed", inFlight: 0, waiting: 0, inUse: 0 });
-    expect(pool.size).toBeLessThanOrEqual(OPTION_TABLE["pool.max"].default ?? 0);
+    expect(pool.size).toBeLessThanOrEqual(USUAL_POOL_MAX);
     expect(hour.servers.get(id)?.open).toBe(pool.size);
   }
 

@@ -14,6 +14,8 @@ import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import { sessionPerRequest } from "../../../mod.ts";
 
 const db = connect([String(env["PRIMARY"]), String(env["REPLICA"])], {
+  // The tests tell the replica by a row that it lacks. A check would find it stopped, and move its reads.
+  probe: { intervalMs: 0 },
   readPreference: "secondaryPreferred",
 });
 const pool = new Pool(db);

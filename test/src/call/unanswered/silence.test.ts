@@ -227,11 +227,11 @@ describe("a read without a retry left", () => {
     },
   );
 
-  test("moves under a budget that the user has set, as under the default one", async () => {
+  test("does not move beyond a budget that the user has set", async () => {
     const s = fresh({ retryBudget: { ratio: 0.1, minRetriesPerSecond: 0 } });
     s.b.condition = "silent";
-    await s.clock.runUntil(Promise.all(burstOf(s, { hedge: false })));
-    expect(told(s, "retry")).toHaveLength(400);
+    await s.clock.runUntil(Promise.allSettled(burstOf(s, { hedge: false })));
+    expect(told(s, "retry")).toHaveLength(40);
   });
 
   test("moves from the queue of a server that is taken out meanwhile", async () => {

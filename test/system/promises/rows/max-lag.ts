@@ -1,13 +1,13 @@
 /** The replica receives nothing more. A key is written, and read until the replica is too far behind to lack it. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { OPTION_TABLE } from "../../../../mod.ts";
 import { newKey, type Outcome } from "../application.ts";
 import { inAll, type Row } from "../row.ts";
+import { USUAL_INTERVAL_MS } from "../../../../src/health/rules/probe-schedule.ts";
 
 const MAX_LAG_MS = 2_000;
 /** The age of data that docs/replicas.md allows, and the second in which MySQL counts. */
-const MAX_AGE_MS = MAX_LAG_MS + Number(OPTION_TABLE["probe.intervalMs"].default) + 1_000;
+const MAX_AGE_MS = MAX_LAG_MS + USUAL_INTERVAL_MS + 1_000;
 const EVERY_MS = 1_000;
 
 export const maxLag: Row<Outcome> = {
