@@ -64,6 +64,8 @@ export class Isolate {
       ...drawOptions(this.#random, limits),
       observer: (event) => this.watch.hear(event),
     });
+    const { client } = this.db["~sessionOfTools"]["~parts"];
+    this.watch.admitted = () => client.waitQueue.counts.admitted;
   }
 
   /** How a server is declared here: usually right, sometimes not at all. */

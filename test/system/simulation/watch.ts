@@ -44,6 +44,8 @@ export class Watch {
   /** Arrivals at databases, and those that calls, retries and corrected maps explain. */
   #arrivals = 0;
   #explained = 0;
+  /** How many calls have gone on after a wait for a server. That is no retry, and not every such wait has an event. */
+  admitted: () => number = () => 0;
 
   constructor(witness: Witness, clock: Clock, isolate: number, limits: Limits) {
     this.#witness = witness;
@@ -95,7 +97,7 @@ export class Watch {
       this.#witness.accuse(`${who}, which is no place for reads`);
     }
     this.#arrivals++;
-    if (this.#arrivals > this.#explained) {
+    if (this.#arrivals > this.#explained + this.admitted()) {
       this.#witness.accuse(`${who}: more attempts than calls, retries and reroutes`);
     }
     switch (counts.phase) {
@@ -136,9 +138,6 @@ export class Watch {
         if (event.phase === "sent") this.#retried();
         return;
       case "buffer":
-        // A write whose answer was lost with its primary may have waited for the next one: that is told here, as no retry.
-        if (event.phase === "ended") this.#explained += event.admitted;
-        return;
       case "alert":
       case "connection":
       case "ejection":
