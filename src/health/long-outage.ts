@@ -10,16 +10,7 @@ import { answeredAt } from "../topology/last-answer.ts";
 import { afterAnswer, isRecent, joinRuns } from "../model/failure-run.ts";
 import { MOST_WINDOWS } from "./rules/probe-schedule.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
-
-/** When the failures began that go on until now, here or in other processes. `Infinity`: none is recent. */
-export function failingSince(endpoint: HealthEndpoint, now: number): number {
-  const lastAnswerAt = answeredAt(endpoint);
-  const run = joinRuns(
-    afterAnswer(endpoint.failures, lastAnswerAt),
-    afterAnswer(endpoint.shared.failures, lastAnswerAt),
-  );
-  return run && isRecent(run, now) ? run.since : Infinity;
-}
+import { ownFailures } from "./unavailable-reason.ts";
 
 /** How long the outage has lasted. `undefined`: it is no long one, or the options say themselves whether calls wait. */
 export function longOutageMs(client: HealthClient, endpoint: HealthEndpoint): number | undefined {
@@ -28,7 +19,11 @@ export function longOutageMs(client: HealthClient, endpoint: HealthEndpoint): nu
   // A full server runs again. One that may have been asleep all the time wakes only for a call that waits.
   if (endpoint.lastError?.kind === "overloaded" || isWaking(endpoint)) return undefined;
   const now = client.runtime.clock.now();
-  const outageMs = now - failingSince(endpoint, now);
+  const run = joinRuns(
+    ownFailures(endpoint),
+    afterAnswer(endpoint.shared.failures, answeredAt(endpoint)),
+  );
+  const outageMs = run && isRecent(run, now) ? now - run.since : 0;
   return outageMs >= MOST_WINDOWS * windowMs ? outageMs : undefined;
 }
 

@@ -66,8 +66,6 @@ export interface ServerDescription {
   /** The phase of its circuit breaker, and the time until that admits a trial. */
   readonly phase: CircuitPhase;
   readonly cooldownMs: number;
-  /** When health checks found it down; `Infinity`: it is not. */
-  readonly downAt: number;
   /** For how long it has been a primary that refuses writes. */
   readonly refusesWritesMs: number | undefined;
   /** Only of a database that scales to zero. */
@@ -109,7 +107,6 @@ export function describeServer(
     isSuspect: isUnverified || reasons.includes("suspect"),
     phase,
     cooldownMs: phase === "closed" ? 0 : cooldownMs(circuit, now),
-    downAt: health.state === "down" ? endpoint.healthSince : Infinity,
     refusesWritesMs: refusesWritesSince === undefined ? undefined : now - refusesWritesSince,
     sleep: endpoint.connector.scalesToZero === true ? sleep : undefined,
   };

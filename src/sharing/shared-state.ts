@@ -101,10 +101,9 @@ export function entryOf({ cached }: SharedState, id: string): CachedEndpoint | u
   return cached?.endpoints.find((one) => one.id === id);
 }
 
-/** Whether the store knows of an answer of the endpoint. An earlier release's coordinator shows that only by the role. */
+/** Whether the store knows of an answer of the endpoint. */
 export function hasRecordedAnswer(sharedState: SharedState, id: string): boolean {
-  const entry = entryOf(sharedState, id);
-  return (entry?.answeredAt ?? entry?.role) !== undefined;
+  return entryOf(sharedState, id)?.answeredAt !== undefined;
 }
 
 /** Whether the store has not failed since its last answer. */

@@ -146,8 +146,6 @@ describe.skipIf(whyNoCluster())("with a server", () => {
   test.each([
     ["node", [], IN_CHUNK],
     ["node", ["--enable-source-maps"], /node_modules.holdfast.src.[^:]*\.ts:/],
-    // As before Node 20.16.
-    ["node", ["--import=data:text/javascript,delete process.getBuiltinModule"], IN_CHUNK],
     ["deno", ["run", "-A"], /at [\w.#]{3,} \(.*holdfast/],
     ["bun", [], /at [\w.#]{3,} \(.*node_modules.holdfast.src.[^:]*\.ts:/],
   ])(

@@ -22,6 +22,9 @@ import { isFatal, type ServerFields } from "./error-fields.ts";
 const UNTRUSTED_IN_WORKER =
   "The TLS handshake failed. Workers trust public certificate authorities and this host's name only: for a private authority use Hyperdrive";
 
+/** Node reports that as `ERR_ACCESS_DENIED`, and Deno as `EPERM`. */
+const NO_PERMISSION = "The process lacks the permission, such as --allow-net, for a connection";
+
 /** The message for each system or driver code of a broken connection. */
 const MESSAGES: Readonly<Record<string, string>> = {
   CONNECTION_CLOSED: "The server closed the connection",
@@ -38,8 +41,8 @@ const MESSAGES: Readonly<Record<string, string>> = {
   ENOTFOUND: "The server's name is not known",
   ENOENT: "The socket file does not exist",
   EAI_AGAIN: "The DNS lookup failed",
-  ERR_ACCESS_DENIED: "The process lacks the permission --allow-net for a connection",
-  EPERM: "The process lacks the permission (on Deno --allow-net) for a connection",
+  ERR_ACCESS_DENIED: NO_PERMISSION,
+  EPERM: NO_PERMISSION,
   TLS_HANDSHAKE: UNTRUSTED_IN_WORKER,
   // The code of postgres.js 4.
   TLS_HANDSHAKE_FAILED: UNTRUSTED_IN_WORKER,
