@@ -89,7 +89,7 @@ describe.each([
       restart();
       for (let i = 0; i < 4; i++) {
         const { error, ms } = await once(call);
-        expect(error?.message).toContain("set buffer.windowMs");
+        expect(error?.message).toContain("set buffer: {}");
         expect(ms).toBeLessThan(2_000);
       }
       expect((await once(call, { buffer: { windowMs: 20_000 } })).error).toBeUndefined();

@@ -66,7 +66,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
       ++refusals > maxRefusals
         ? fetch(to, init)
         : Promise.reject(new TypeError("fetch failed", { cause }));
-    expect((await failureOf(neon(url)`select 1`)).message).toContain("set buffer.windowMs");
+    expect((await failureOf(neon(url)`select 1`)).message).toContain("set buffer: {}");
     maxRefusals = 2 * refusals + 1;
     const sql = neon(url, { buffer: { windowMs: 29_000 } });
     expect(await sql`insert into notes values (4) returning id`).toEqual([{ id: 4 }]);
