@@ -432,7 +432,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       expect(error).toBeInstanceOf(TypeError);
       expect(findHoldfastError(error)).toMatchObject({
         executed: "no",
-        message: expect.stringContaining("buffer.windowMs"),
+        message: expect.stringContaining("set buffer: {}"),
       });
       const buffer = { windowMs: 29_000 };
       await compat.connect({ url: await at(), fetch: await lateFetch(), buffer }).execute(INSERT);

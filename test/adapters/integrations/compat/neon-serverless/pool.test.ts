@@ -186,7 +186,7 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon-serverless ${whyNoCluster(
 
   test("a first pool fails at an address that never answered, and waits with the option that its error names", async () => {
     place.double.upgrade = "refuse";
-    expect((await failureOf(poolOf().query("select 1"))).message).toContain("buffer.windowMs");
+    expect((await failureOf(poolOf().query("select 1"))).message).toContain("set buffer: {}");
     const retried = place.double.sockets + 6;
     const waiting = poolOf({ holdfast: { buffer: { windowMs: 60_000 } } }).query("select 1 a");
     await until(() => place.double.sockets > retried, { what: "the retries are used up" });
