@@ -49,6 +49,8 @@ export interface Config extends Transform, Converters {
   readonly toColumn: (name: string) => string;
   /** The types that the application converts itself, by their OIDs. */
   readonly customTypes: ReadonlyMap<number, PostgresType>;
+  /** Asks for the OIDs of types that were given by name, before a call. `undefined`: they are known. */
+  readonly lookUpTypes?: (session: Session) => Promise<void> | undefined;
 }
 
 /** These may also be parameters of the URL, and variables such as `PGMAX`. */
@@ -70,9 +72,6 @@ const DEFAULTS = {
 const LEFT_OUT: Readonly<Record<string, string>> = {
   socket: 'Give a host and a port, or use the Pool of "holdfast/pg" with its option stream',
   open: "Give a host and a port",
-  onclose: 'Pass a holdfast client, and use db.on("connection", listener)',
-  onnotify: "Use sql.listen()",
-  onparameter: "Use select current_setting(…)",
 };
 
 export function readConfig(url: string | undefined, given: Options): Config {

@@ -123,6 +123,8 @@ export class Instance implements Place {
         try {
           const session = caller ? sessionOf(caller) : this.#take()["~current"]();
           this.stats.noteCall(session, this.#oneConnection()?.releaseIfIdle);
+          const lookup = this.config.lookUpTypes?.(session);
+          if (lookup) await lookup;
           const result = await work(session);
           if (this.#clients) this.#clients.address.hasAnswered = true;
           return result;
