@@ -126,6 +126,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   "adapters/integrations/compat/planetscale/": { packages: ["@planetscale/database"] },
   "adapters/integrations/compat/postgres/": {
     imports: [
+      "adapters/integrations/copy/",
       "src/async/promise-list.ts",
       "src/client/usage.ts",
       "src/client/client-state.ts",

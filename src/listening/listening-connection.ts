@@ -67,6 +67,7 @@ export class ListeningConnection {
   readonly endpoint: HealthEndpoint;
   /** The channels that the server listens on. */
   readonly channels: Set<string> = new Set();
+  readonly processId: number | undefined;
   heartbeatAt = 0;
   readonly #scope: ListeningScope;
   readonly #place: Waiting;
@@ -125,6 +126,7 @@ export class ListeningConnection {
     this.#scope = scope;
     this.#place = place;
     this.#connection = connection;
+    this.processId = connection.processId;
     this.#generation = endpoint.member.generation;
   }
 

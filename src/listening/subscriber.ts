@@ -34,11 +34,12 @@ export class Subscriber {
     void this.#dispatch();
   }
 
-  /** The server listens on its channel. */
-  confirm(): void {
+  /** The server listens on its channel, in that process. */
+  confirm(processId: number | undefined): void {
     if (this.state === "listening") return;
     const mayHaveMissed = this.state === "interrupted";
     this.state = "listening";
+    this.#options.onProcess?.(processId);
     this.#enqueue(() => this.#options.onListen?.({ mayHaveMissed }));
     this.#resolveStarted?.(undefined);
   }

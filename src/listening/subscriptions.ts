@@ -188,13 +188,13 @@ export class Subscriptions implements SubscriptionSet {
   }
 
   /** The changed channels that need a statement. The subscribers of the others are told that the server listens. */
-  #takeDifferences({ channels }: ListeningConnection): string[] {
+  #takeDifferences({ channels, processId }: ListeningConnection): string[] {
     const differences: string[] = [];
     for (const channel of this.#changed) {
       const subscribers = this.#byChannel.get(channel);
       this.#changed.delete(channel);
       if (channels.has(channel) === (subscribers !== undefined)) {
-        for (const one of subscribers ?? []) one.confirm();
+        for (const one of subscribers ?? []) one.confirm(processId);
       } else if (differences.push(channel) === MAX_BATCH) break;
     }
     return differences;

@@ -21,6 +21,8 @@ export interface ListenOptions {
    * or `onListen` throws or rejects with. The subscription continues.
    */
   readonly onError?: (error: unknown) => unknown;
+  /** @internal Gets the id of the server process before each `onListen`. Not enumerable. */
+  readonly onProcess?: (processId: number | undefined) => void;
   /** Ends the subscription when it fires. */
   readonly signal?: AbortSignal;
   /** How long `listen()` may take. Reconnecting has no limit. @default {`execution.timeout.queryMs`} */

@@ -27,6 +27,14 @@ export interface RowReceiver {
   receive(step: RunningStep, rows: unknown[], fields: readonly Field[], bytes: number): void;
 }
 
+/** Follows a statement to its connection. The types are those of the PostgreSQL driver (`statement-watcher.ts`). */
+export interface StatementHook {
+  /** The statement ends with its description. */
+  readonly onlyDescribes: boolean;
+  /** Called before each time that the step may be sent. Returns a plan in place of the driver's, or throws a `Failure`. */
+  plan(step: unknown, pipeline: unknown): unknown;
+}
+
 /** Runs a text on the connection of a stream, with the stream's options. */
 export type RunText = (text: string, params: readonly unknown[]) => Promise<Answer>;
 

@@ -16,6 +16,7 @@ import type { Isolation } from "../model/transaction.ts";
 import type { HedgeStrategy } from "../call/rules/hedge.ts";
 import type { RetryStrategy } from "../call/rules/retry-strategy.ts";
 import { readHedge, refuseHedgeWithoutRetry } from "./hedge.ts";
+import type { StatementHook } from "../model/transfer.ts";
 import { Inspector, show } from "../ports/inspector.ts";
 import { readPreference } from "./read-preference.ts";
 import type { HedgeOptions, ReadPreferenceName, ReadPreferenceOptions } from "./types.ts";
@@ -73,6 +74,8 @@ export interface QueryOptions {
   readonly limit?: ResultLimit | undefined;
   /** @internal For `holdfast/compat/postgres`. Not enumerable. */
   readonly values?: ValueFormat | undefined;
+  /** @internal As `values`. */
+  readonly watcher?: StatementHook | undefined;
   /**
    * `false`: the statement does not stay prepared on its connection, so the server plans it again each time,
    * for the parameters of that call. Only `holdfast/postgres` prepares statements.
@@ -290,9 +293,9 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
 
 /** Those of the checked options that are for the driver. A copy, because the caller may change its object. */
 export function driverOptions(given: QueryOptions): DriverOptions | undefined {
-  const { raw, rowMode, mayDecode, limit, values, prepare } = given;
-  let options: DriverOptions | undefined;
-  if (raw === true) options = { raw, mayDecode };
+  const { raw, rowMode, mayDecode, limit, values, watcher, prepare } = given;
+  let options: DriverOptions | undefined = watcher && { watcher };
+  if (raw === true) options = { raw, mayDecode, watcher };
   if (rowMode !== undefined) options = { ...options, rowMode };
   if (limit !== undefined) options = { ...options, limit };
   if (values !== undefined) options = { ...options, values };

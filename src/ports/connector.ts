@@ -20,7 +20,7 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { BoundText, TransactionTerms } from "../model/transaction.ts";
-import type { RowReceiver, Transfer } from "../model/transfer.ts";
+import type { RowReceiver, StatementHook, Transfer } from "../model/transfer.ts";
 import type { ServerAddress } from "./server-address.ts";
 import type { ValueOptionsByName } from "./value-options.ts";
 
@@ -125,6 +125,8 @@ export interface RunOptions {
   readonly limit?: ResultLimit | undefined;
   /** @internal In place of `limit.values`, for a statement without a limit. */
   readonly values?: ValueFormat | undefined;
+  /** @internal Only a connector with `streams` calls it. */
+  readonly watcher?: StatementHook | undefined;
   /** @internal A connector with `parseRows` adds each row that it has parsed. Never with `raw`. */
   readonly rowTexts?: Map<unknown, RowTexts> | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */

@@ -25,6 +25,8 @@ export interface TransferOptions
 export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw" | "rowMode"> {
   /** @internal Not enumerable. */
   readonly values?: ValueFormat | undefined;
+  /** @internal As `values`. */
+  readonly watcher?: QueryOptions["watcher"];
 }
 
 /** The options of a stream on a reserved connection. */

@@ -52,7 +52,7 @@ export function stream<R>(
     text,
     params: [...values],
     fragment,
-    options: driverOptions({ ...options, limit: host.limit, values: given.values }),
+    options: driverOptions({ ...options, limit: host.limit, values: given.values, watcher: given.watcher }),
   };
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;

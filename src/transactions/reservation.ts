@@ -238,13 +238,19 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     }
     const { endpoint, lease } = this;
     if (!endpoint || !lease) return;
-    if (endpoint.connector.transactions) return this.adopt(endpoint, lease);
+    if (endpoint.connector.transactions) return this.#adopt(endpoint, lease);
     this.giveBack();
     throw new UsageError(cannotHold(endpoint.connector.name), { endpoint: endpoint.id });
   }
 
-  /** Takes a connection that is in use already. */
-  adopt(endpoint: HealthEndpoint, lease: Lease): void {
+  /** Takes the connection of an open transaction, which may have written and changed its session. */
+  continueOn(endpoint: HealthEndpoint, lease: Lease): void {
+    this.#isUnused = false;
+    this.#hasWritten = this.needsReset = this.mayHaveSet = true;
+    this.#adopt(endpoint, lease);
+  }
+
+  #adopt(endpoint: HealthEndpoint, lease: Lease): void {
     this.endpoint = endpoint;
     this.lease = lease;
     this.#permits = this.pool.permits;

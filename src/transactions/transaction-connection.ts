@@ -24,6 +24,7 @@ import { isLocalError } from "../model/error.ts";
 import type { Result } from "../model/result.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import { inTrace } from "../observability/trace.ts";
+import type { Lease } from "../pool/lease.ts";
 import { canReset } from "../pool/session-reset/with-commit.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
@@ -32,6 +33,7 @@ import type { Plan } from "../statement/statement-cache.ts";
 import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
+import type { Reservation } from "./reservation.ts";
 import { lostEarlier } from "./reserve-loss.ts";
 import {
   afterFailure,
@@ -297,6 +299,15 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     this.state = "lost";
     if (!this.#isBeginSent) endStatement(this.begin);
     this.destroy("transaction lost");
+  }
+
+  /** Gives the connection, with its begun transaction, to a holder on which statements may end that. */
+  handOver(to: Reservation): void {
+    this.#timeoutOrThrow();
+    const { isTainted, runsCode, refused } = this;
+    this.state = "over";
+    Object.assign(to, { isTainted, runsCode, refused });
+    to.continueOn(this.endpoint as HealthEndpoint, this.detach() as Lease); // or it has thrown
   }
 
   /** Returns the connection to the pool, after the transaction's end. */

@@ -148,9 +148,9 @@ export class OpenTransaction {
       throw error;
     }
     const queue = this.#deferred.splice(0);
-    if (queue.length === 0 && connection.begin && connection.state === "open") {
-      return connection.release();
-    }
+    const isUnsent = queue.length === 0 && connection.begin && connection.state === "open";
+    // Only `handOver` ends it before its commit.
+    if (isUnsent || connection.state === "over") return connection.release();
     let command: string | undefined;
     const { readOnly, safety = "write" } = connection.terms;
     const mayCommit = !(readOnly && safety === "read");

@@ -20,11 +20,11 @@ import {
 import { ConnectDeadline } from "../../../shared/postgres/connecting/connect-deadline.ts";
 import { openSocket } from "./socket.ts";
 import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
-import { backoffMs } from "../../../../src/time/backoff.ts";
+import { type Backoff, backoffMs } from "../../../../src/time/backoff.ts";
 import { SOCKET_TIMEOUT_MS, UNCONFIRMED_MS } from "./limits.ts";
 
 /** How long to wait for a cancel to take effect before sending it again. */
-const RESENDS = { firstMs: 100, maxMs: 400, jitterRatio: 0.2 };
+export const RESENDS: Backoff = { firstMs: 100, maxMs: 400, jitterRatio: 0.2 };
 
 /** A running statement whose caller no longer waits, with its socket. */
 export interface AbandonedStatement {
@@ -46,6 +46,17 @@ export class Canceller {
   cancel(abandoned: AbandonedStatement, { waitUntil, slots }: ConnectOptions): void {
     const end = (): void => void abandoned.statementSocket.destroy();
     if (!this.#cancels.begin(() => this.#stop(abandoned, slots).finally(end), waitUntil)) end();
+  }
+
+  /** Sends one request for a statement whose caller goes on waiting. Rejects unless the server has passed it on in time. */
+  async interrupt(key: BackendKey, statementSocket: Socket, limits: ConnectOptions): Promise<void> {
+    const deadline = new ConnectDeadline(limits);
+    try {
+      const socket = await openSocket(this.#sameServer(statementSocket), deadline);
+      await deadline.race(sendCancel(socket, key));
+    } finally {
+      deadline.stop();
+    }
   }
 
   async #stop(

@@ -20,6 +20,7 @@ import {
   readParameterStatus,
   readReadyForQuery,
 } from "../../../shared/postgres/protocol/backend.ts";
+import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
 import * as MESSAGE from "../../../shared/postgres/protocol/message-types.ts";
 import {
   isFatal,
@@ -74,6 +75,8 @@ export interface Request {
   followsCommit?: boolean;
   /** Whether the Sync is sent only after all steps have succeeded. An error ends the connection (`held-session.ts`). */
   readonly defersSync?: boolean;
+  /** Whether a cancel for another caller's request may hit this one, which is then sent again (`statement-watcher.ts`). */
+  isBesideCancel?: boolean;
   /** Called if the server skipped this request, because an earlier one under the same Sync failed. */
   skipped?(): void;
   /**
@@ -112,6 +115,8 @@ export interface PipelineParts {
   readonly isHyperdrive: boolean;
   /** Cancels the running statement over another socket, and then closes this socket. */
   readonly cancel: (abandoned: AbandonedStatement) => void;
+  /** Sends one cancel request, and leaves this socket open. Resolves when the server has passed it on. */
+  readonly interrupt: (key: BackendKey, timeoutMs: number) => Promise<void>;
 }
 
 /** The request queue and response reader of one connection. */
@@ -172,6 +177,11 @@ export class Pipeline {
     socket.on("end", closed).on("close", closed);
     socket.on("data", this.#read.bind(this));
     if (socket instanceof WorkerSocket) socket.isIdle = () => !this.last;
+  }
+
+  /** The request whose response is being read. */
+  get first(): Request | undefined {
+    return this.#request;
   }
 
   /** The number of the transaction that the next request runs in, or begins. */

@@ -19,6 +19,8 @@ import { type TimeZone, timeZoneOf, UTC } from "../../../shared/postgres/types/t
 const PGBOUNCER_WELCOME =
   / server_version .*(?:client_encoding DateStyle|DateStyle client_encoding) TimeZone standard_conforming_strings application_name $/;
 const MAX_WELCOME_LENGTH = 1_024;
+/** PostgreSQL 18 reports 15 settings, and extensions add a few (our choice). */
+const MAX_REPORTS = 64;
 
 /** The reported session state of one connection. */
 export class SessionStatus implements OutputSettings {
@@ -53,6 +55,9 @@ export class SessionStatus implements OutputSettings {
   extraFloatDigits = 1;
   /** The `TRACKED` settings, by their names in lower case. */
   readonly parameters: Map<string, string> = new Map();
+  /** All reported settings, by the server's names. */
+  readonly reports: Map<string, string> = new Map();
+  onReport: ((name: string, value: string) => void) | undefined;
 
   constructor(isHyperdrive: boolean, assumedZone: TimeZone = UTC) {
     this.reportedZone = assumedZone;
@@ -121,5 +126,7 @@ export class SessionStatus implements OutputSettings {
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");
     if (name === "TimeZone") this.reportedZone = timeZoneOf(value);
     if (TRACKED.test(name)) this.parameters.set(name.toLowerCase(), value);
+    if (this.reports.size < MAX_REPORTS) this.reports.set(name, value);
+    this.onReport?.(name, value);
   }
 }

@@ -48,6 +48,12 @@ export function closePools(db: Holdfast, timeoutMs: number): Promise<void> {
   return scope?.retire?.(timeoutMs) ?? db.end({ timeout: timeoutMs / 1000 });
 }
 
+/** Closes each connection of `poolsOf(db)` as soon as it is not in use. The pools stay open. */
+export function renewConnections(db: Holdfast): void {
+  const { client, scope } = db["~current"]()["~parts"];
+  for (const endpoint of client.endpoints.values()) scope.poolOf(endpoint).clear("idle");
+}
+
 /** From now on no connection closes for being idle, except by `idle_timeout`: its session may have a lock or a setting. */
 export function keepSessions(db: Holdfast): void {
   closeSurplusAfter(db, 0);

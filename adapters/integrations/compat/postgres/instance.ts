@@ -15,18 +15,20 @@ import {
 import { readEndTimeout } from "../../../../src/client/usage.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import { runsCode } from "../../../../src/statement/classify.ts";
-import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
+import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
-import { controlsTransaction, leftOut, refuseSessionUse } from "../statements.ts";
+import { controlsTransaction, refuseSessionUse, timeoutOf } from "../statements.ts";
 import type { Config } from "./config.ts";
-import { refusal } from "./errors.ts";
-import { Clients, closePools, keepSessions, poolsOf } from "./idle-clients.ts";
+import { Connections } from "./connections.ts";
+import { refusal, toPostgresError } from "./errors.ts";
+import { Clients, closePools, keepSessions, poolsOf, renewConnections } from "./idle-clients.ts";
 import { OneConnection, releaseWithoutReset, reserveOn } from "./one-connection.ts";
+import { Pinned } from "./pinned.ts";
+import type { Holder, Place, Sent, Sharing, Work } from "./place.ts";
 import { PoolStats } from "./pool-stats.ts";
-import type { Place, Sent } from "./query.ts";
-import type { Runner } from "./send.ts";
 import { secondsToMs } from "./server.ts";
+import type { Statement } from "./session-changes.ts";
 
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 /** For the kinds of state to which `sql.begin()` is no answer. */
@@ -52,6 +54,8 @@ export class Instance implements Place {
   /** The application's client, if it gave one. That stays open. */
   readonly handle: Holdfast | Session | undefined;
   readonly stats: PoolStats;
+  readonly connections: Connections;
+  readonly sharing: Sharing | undefined;
   readonly #clients: Clients | undefined;
   /** The client that it has taken. */
   #db: Holdfast | undefined;
@@ -62,18 +66,20 @@ export class Instance implements Place {
   /** Rejects each running call. */
   readonly #running = new Set<(error: Error) => void>();
   readonly #subscriptions = new Set<Subscription>();
-  #onIdle: (() => void) | undefined;
+  readonly #onIdle: (() => void)[] = [];
   #ending: Promise<void> | undefined;
 
   constructor(config: Config) {
     const { target } = config;
     this.config = config;
     this.stats = new PoolStats(secondsToMs(config.options.idle_timeout));
+    this.connections = new Connections(config);
+    this.sharing = config.options.max === 1 ? { running: new Set(), stream: undefined } : undefined;
     if ("server" in target) this.#clients = new Clients(target);
     else this.handle = target;
   }
 
-  run<T>(sent: Sent, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T> {
+  run<T>(sent: Sent, work: Work<T>, caller?: Handle): Promise<T> {
     return this.withSession((session) => {
       const plan = session["~planOf"](sent.text), one = this.#oneConnection();
       if (!one && controlsTransaction(plan)) throw refusal("UNSAFE_TRANSACTION", USE_SESSION);
@@ -82,30 +88,35 @@ export class Instance implements Place {
       if (one) return one.run(session, { plan, values: sent.values }, (on) => work(on, plan));
       // Only a reserved connection returns each result of a script.
       if (plan.classification.statements <= 1) return work(session, plan);
-      return this.#onReserved(session, (on) => this.placeOn(on).run(sent, work));
+      return this.#onReserved(session, (on) => this.runOn(on, { plan, values: sent.values }, work));
     }, caller as Session | undefined); // it was made on `handle`
   }
 
-  /** The place of the statements of one of its transactions or reserved connections. */
-  placeOn(on: Transaction | ReservedConnection): Place {
-    const host = on["~transferHost"];
-    // A statement may have `query_timeout`, and on the application's client a session's timeout and a trace.
-    const hasOwnLimits = this.handle !== undefined || this.config.limit.timeoutMs !== undefined;
-    if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
-    const run: Place["run"] = ({ text, values }, work) => {
-      const plan = planFor(on["~statementOwner"].client.plans, text, "postgres");
-      this.#note(plan);
-      if (plan.classification.leavesState || runsCode(plan.classification)) this.#withState.add(on);
-      if ("savepoint" in on) {
-        return plan.control ? work(on, plan).catch(adviseOneSession) : work(on, plan);
-      }
-      const send = () => work(on, plan);
-      return this.#oneConnection()?.track(on, { plan, values }, send) ?? send();
-    };
-    return { config: this.config, handle: this.handle && on, run };
+  atomically<T>(start: (place: Place) => Promise<T>, caller?: Handle): Promise<T> {
+    if (!this.hasOwnTransactions) {
+      return this.withConnection((on) => new Pinned(this).placeOn(on).atomically(start));
+    }
+    // The result is in an object, because holdfast would await a list again, by its own rules.
+    const work = async (tx: Transaction) => ({ value: await start(new Pinned(this).placeOn(tx)) });
+    return this.withSession(async (session) =>
+      (await session.transaction(work, { timeoutMs: timeoutOf(session) })).value, caller as Session | undefined);
   }
 
-  /** Runs `work` on a connection of its own. Its statements have to go through `placeOn`. */
+  /** Whether `db.transaction()` can serve: it has no timeout for a statement, and is not on the session of `max: 1`. */
+  get hasOwnTransactions(): boolean {
+    return this.config.options.max !== 1 && this.config.limit.timeoutMs === undefined;
+  }
+
+  /** Runs a statement of one of its transactions or reserved connections. */
+  runOn<T>(on: Holder, statement: Statement, work: Work<T>): Promise<T> {
+    const { plan } = statement;
+    this.#note(plan);
+    if (plan.classification.leavesState || runsCode(plan.classification)) this.#withState.add(on);
+    const send = () => work(on, plan);
+    return "savepoint" in on ? send() : this.#oneConnection()?.track(on, statement, send) ?? send();
+  }
+
+  /** Runs `work` on a connection of its own. Its statements have to go through `runOn`. */
   withConnection<T>(work: (connection: ReservedConnection) => Promise<T>): Promise<T> {
     return this.withSession((session) =>
       this.#oneConnection()?.reserve(session, work) ?? this.#onReserved(session, work)
@@ -143,25 +154,28 @@ export class Instance implements Place {
     channel: string,
     listener: (payload: string) => void,
     onListen?: () => void,
+    onError?: (error: unknown) => void,
   ): Promise<object> {
     return this.withSession(async () => {
       const db = this.handle ?? this.#take();
       if (!isClient(db)) {
         throw new UsageError("A session cannot listen: pass the client to postgres()");
       }
-      const subscription = await db.listen(channel, (payload) => listener(payload), {
+      const state: { pid: number | null } = { pid: null };
+      const options = {
         onListen: () => onListen?.(),
+        ...onError && { onError: (error: unknown) => onError(toPostgresError(error)) },
         timeoutMs: MAX_TIMEOUT_MS,
-      });
+      };
+      Object.defineProperty(options, "onProcess", { value: (pid?: number) => state.pid = pid ?? null });
+      const subscription = await db.listen(channel, (payload) => listener(payload), options);
       this.#subscriptions.add(subscription);
       const unlisten = async (): Promise<void> => {
         await subscription.unlisten();
         this.#subscriptions.delete(subscription);
         this.#giveBackIfIdle();
       };
-      return Object.defineProperty({ unlisten }, "state", {
-        get: leftOut("state", "Use pg_stat_activity"),
-      });
+      return { state, unlisten };
     });
   }
 
@@ -172,26 +186,42 @@ export class Instance implements Place {
     await (this.#ending ??= this.#end(timeoutMs));
   }
 
-  async #end(timeoutMs: number | undefined): Promise<void> {
+  /** Closes its connections once no call runs. Later calls open others, and subscriptions go on. */
+  async close(): Promise<void> {
+    await Promise.resolve();
+    await this.#whenIdle(undefined);
+    const db = this.#db, isKept = this.#running.size > 0 || this.#subscriptions.size > 0;
+    if (!isKept) return await this.#closeClient(Infinity);
+    if (this.#running.size === 0) this.#oneConnection()?.release();
+    if (db) renewConnections(db);
+  }
+
+  async #whenIdle(timeoutMs: number | undefined): Promise<void> {
     let timer: ReturnType<typeof setTimeout> | undefined;
     await new Promise<void>((resolve) => {
-      this.#onIdle = resolve;
-      if (this.#running.size === 0) resolve();
-      else if (timeoutMs !== undefined) timer = setTimeout(resolve, timeoutMs);
+      if (this.#running.size === 0) return resolve();
+      this.#onIdle.push(resolve);
+      if (timeoutMs !== undefined) timer = setTimeout(resolve, timeoutMs);
     });
     clearTimeout(timer);
-    const db = this.#db, subscriptions = [...this.#subscriptions];
+  }
+
+  async #end(timeoutMs: number | undefined): Promise<void> {
+    await this.#whenIdle(timeoutMs);
+    const subscriptions = [...this.#subscriptions];
     const timeout = this.#running.size > 0 ? 0 : Infinity;
     for (const reject of this.#running) reject(destroyed());
+    this.#subscriptions.clear();
+    await Promise.all([this.#closeClient(timeout), ...subscriptions.map((one) => one.unlisten())]);
+  }
+
+  async #closeClient(timeoutMs: number): Promise<void> {
+    const db = this.#db;
     this.#oneConnection()?.release();
     this.#db = undefined;
-    this.#subscriptions.clear();
+    this.#keepsClient = false;
     unreachable?.unregister(this);
-    await Promise.all([
-      db && closePools(db, timeout),
-      this.#clients?.close(),
-      ...subscriptions.map((one) => one.unlisten()),
-    ]);
+    await Promise.all([db && closePools(db, timeoutMs), this.#clients?.close()]);
   }
 
   #note(plan: Plan): void {
@@ -232,18 +262,11 @@ export class Instance implements Place {
 
   #giveBackIfIdle(): void {
     if (this.#running.size > 0) return;
-    this.#onIdle?.();
+    while (this.#onIdle.length > 0) this.#onIdle.pop()?.();
     if (!this.#db || this.#keepsClient || this.#subscriptions.size > 0) return;
     this.#clients?.giveBack(this.#db);
     this.#db = undefined;
   }
-}
-
-/** holdfast's transactions refuse a `commit` among their statements, which a migration's file may have. */
-function adviseOneSession(error: unknown): never {
-  if (!(error instanceof UsageError)) throw error;
-  const advice = "Remove begin and commit, also from a migration's file, or use the option max: 1";
-  throw new UsageError(`${error.message}. ${advice}`, { cause: error });
 }
 
 function destroyed(): Error {

@@ -265,7 +265,7 @@ function connectionsOpenedBy({ "~parts": { client, scope } }: Session): number {
   );
 }
 
-function isLost(connection: ReservedConnection): boolean {
+export function isLost(connection: ReservedConnection): boolean {
   const host = connection["~transferHost"];
   return host.kind === "reserved" && host.owner.isLost;
 }

@@ -5,33 +5,16 @@
  */
 
 import { type SqlFragment, UsageError } from "../../../../mod.ts";
-import { type Handle, lazyStatement } from "../../../../src/lazy-sql.ts";
-import { readSql } from "../../../../src/options/statement.ts";
-import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { NEST, render } from "../../../../src/statement/tag/fragment.ts";
-import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
-import { leftOut } from "../statements.ts";
+import { unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import type { Config } from "./config.ts";
-import { toStatementError } from "./errors.ts";
-import { StatementValues } from "./parameters.ts";
-import type { Result } from "./results.ts";
-import { CLOSE, type Mode, type Runner, send } from "./send.ts";
+import { Execution, type Rendered, type Running } from "./execution.ts";
+import { type Call, Pending, readFor } from "./pending.ts";
+import type { Place } from "./place.ts";
+import { Result, stateOf } from "./results.ts";
+import { CLOSE, type Mode } from "./send.ts";
 
-/** A statement as it is sent. */
-export interface Sent {
-  readonly text: string;
-  readonly values: readonly unknown[];
-}
-
-/** Where the statements of a tag run. */
-export interface Place {
-  readonly config: Config;
-  /** On the application's client: what they are made on. The rules of `lazySql` then say for which tenant they run. */
-  readonly handle: Handle | undefined;
-  run<T>(sent: Sent, work: (on: Runner, plan: Plan) => Promise<T>, caller?: Handle): Promise<T>;
-  /** In a transaction: gets the error of each statement, which is then no unhandled rejection. */
-  readonly onError?: (error: unknown) => void;
-}
+export type { Place };
 
 /** What a statement is made of. */
 export interface QueryParts {
@@ -39,7 +22,7 @@ export interface QueryParts {
   /** The values of a text with placeholders of its own. */
   readonly values?: readonly unknown[];
   readonly isSimple?: boolean;
-  /** The frames of the code that made it. An error's own stack ends at an awaited object that is no promise. */
+  /** The frames of the code that made it. */
   readonly origin?: string | undefined;
 }
 
@@ -47,58 +30,55 @@ export function createQuery(place: Place, parts: QueryParts): PromiseLike<unknow
   return new Query(place, parts) as PromiseLike<unknown>;
 }
 
-export function isQuery(value: unknown): value is PromiseLike<unknown> {
-  return value instanceof Query;
-}
+/** How many rows `forEach` takes from the stream at a time (our choice). */
+const FOR_EACH_ROWS = 100;
 
-const USE_COPY = 'Use copyFrom() and copyTo() of "holdfast/copy"';
-
-class Query {
-  readonly #place: Place;
+export class Query extends Pending {
   readonly #parts: QueryParts;
   readonly #mode: Mode;
-  readonly #lazy: (Promise<unknown> & SqlFragment) | undefined;
-  #result: Promise<unknown> | undefined;
+  #config: Config;
+  /** Gives its result, if it is a part of a batch. */
+  #fromBatch: (() => Running) | undefined;
 
   constructor(place: Place, parts: QueryParts) {
-    this.#place = place;
+    super(place, parts.text);
     this.#parts = parts;
     this.#mode = { isSimple: parts.isSimple === true, form: "object" };
-    this.#lazy = place.handle &&
-      lazyStatement(parts.text, place.handle, (caller, statement, params) => {
-        const owner = ("~current" in caller ? caller["~current"]() : caller)["~statementOwner"];
-        return this.#run(() => readSql(owner, statement, params), caller);
-      });
+    this.#config = place.config;
+  }
+
+  /** `undefined`: it can be a part of a batch. */
+  static whyNoBatch(query: Query): "ran" | "mode" | undefined {
+    if (query.running || query.#fromBatch) return "ran";
+    return query.#mode.cursor || query.#mode.describes ? "mode" : undefined;
+  }
+
+  /** From now on it gets its result by `fromBatch`. Returns the function that runs it as a part of that batch. */
+  static joinBatch(query: Query, fromBatch: () => Running): (place: Place, call: Call) => Execution {
+    query.#fromBatch = fromBatch;
+    return (place, { caller, isCancelled }) =>
+      query.#execute(place, { caller, isCancelled, read: () => readFor(caller, query.fragment) });
   }
 
   [NEST](): SqlFragment {
-    return this.#lazy ?? this.#parts.text;
+    return this.fragment;
   }
 
-  // oxlint-disable-next-line unicorn/no-thenable -- awaiting it is what runs it
-  then(
-    onRows?: ((rows: unknown) => unknown) | null,
-    onError?: ((error: unknown) => unknown) | null,
-  ): Promise<unknown> {
-    if (!this.#lazy) return this.#start().then(onRows, onError);
-    // The promise that `execute()` has left is another one than this caller's.
-    this.#result?.catch(() => {});
-    return this.#lazy.then(onRows, onError);
+  get text(): string {
+    return this.#rendered().text;
   }
 
-  catch(onError?: (error: unknown) => unknown): Promise<unknown> {
-    return this.then(undefined, onError);
+  get parameters(): unknown[] {
+    return (this.#parts.values ?? this.#rendered().params).map(unwrapped);
   }
 
-  finally(onSettled?: () => void): Promise<unknown> {
-    return this.then().finally(onSettled);
+  get state(): object | null {
+    return this.running instanceof Execution ? stateOf(this.running.watcher) : null;
   }
 
-  /** A failure is an unhandled rejection only if nobody has asked for the result by then. */
-  execute(): this {
-    const result = this.#start();
-    if (this.#place.onError) result.catch(() => {});
-    return this;
+  get statement(): object | null {
+    const outcome = this.running instanceof Execution ? this.running.outcome : undefined;
+    return outcome instanceof Result ? outcome.statement : null;
   }
 
   simple(): this {
@@ -137,28 +117,42 @@ class Query {
     return this;
   }
 
-  cancel(): never {
-    return leftOut(
-      "cancel()",
-      "Use statement_timeout, or postgres(db) in db.withSession(work, { signal })",
-    )();
+  describe(): this {
+    this.place.connections.requireOwnDriver("describe()");
+    this.#mode.describes = true;
+    return this;
   }
 
-  describe(): never {
-    return leftOut("describe()", "Read the columns of a query with limit 0")();
+  /** The statement decides which stream it gives, also without these two. */
+  readable(): Promise<unknown> {
+    return this.simple().then();
   }
 
-  readable(): never {
-    return leftOut("readable()", USE_COPY)();
+  writable(): Promise<unknown> {
+    return this.readable();
   }
 
-  writable(): never {
-    return leftOut("writable()", USE_COPY)();
+  stream(): never {
+    throw new UsageError(".stream has been renamed to .forEach");
   }
 
-  #start(): Promise<unknown> {
-    return this.#result ??= this.#lazy?.then() ??
-      this.#run(() => render(this.#parts.text, "postgres"));
+  protected begin(call: Call): Running {
+    return this.#fromBatch?.() ?? this.#execute(this.place, call);
+  }
+
+  #execute(place: Place, { read, caller, isCancelled }: Call): Execution {
+    const { values, origin } = this.#parts;
+    return new Execution(place, {
+      read: values ? () => ({ text: read().text, params: values }) : read,
+      mode: this.#mode,
+      config: this.#config,
+      origin,
+      isCancelled,
+    }, caller);
+  }
+
+  #rendered(): Rendered {
+    return render(this.#parts.text, "postgres");
   }
 
   /** Each list is handed over with the function that lets the cursor go on. */
@@ -183,42 +177,4 @@ class Query {
     }
     await ended;
   }
-
-  async #run(
-    read: () => { text: string; params: readonly unknown[] },
-    caller?: Handle,
-  ): Promise<unknown> {
-    const place = this.#place, { config } = place, { debug } = config.options;
-    let statement: ReturnType<typeof read> | undefined, parameters: StatementValues | undefined;
-    try {
-      statement = read();
-      const text = statement.text.toWellFormed(), { params } = statement;
-      const checked = parameters = new StatementValues(this.#parts.values ?? params, config);
-      if (typeof debug === "function") {
-        debug(0, text, checked.values.map(unwrapped), checked.values.map(typeHint));
-      }
-      return await place.run(
-        { text, values: checked.values },
-        (on, plan) => send(on, { ...this.#mode, plan, parameters: checked, config }),
-        caller,
-      );
-    } catch (thrown) {
-      const error = parameters?.refusalBehind(thrown) ??
-        toStatementError(thrown, config.limit.timeoutMs);
-      if (error !== thrown && error instanceof Error) {
-        const values = parameters?.values.map(unwrapped), enumerable = Boolean(debug);
-        error.stack += this.#parts.origin ?? "";
-        Object.defineProperties(error, {
-          query: { value: statement?.text, enumerable },
-          parameters: { value: values, enumerable },
-          args: { value: values, enumerable },
-        });
-      }
-      place.onError?.(error);
-      throw error;
-    }
-  }
 }
-
-/** How many rows `forEach` takes from the stream at a time (our choice). */
-const FOR_EACH_ROWS = 100;

@@ -5,41 +5,61 @@
  * @module
  */
 
+import type { ReservedConnection } from "../../../../mod.ts";
 import { kyselyAdvice, ReleaseCheck } from "../../../shared/query-builders/lone-statement.ts";
+import { batchOn } from "./batch.ts";
 import { rethrow } from "./errors.ts";
 import type { Instance } from "./instance.ts";
-import type { Place } from "./query.ts";
-import type { Result } from "./results.ts";
+import { Pinned } from "./pinned.ts";
+import type { Place } from "./place.ts";
+import { Result } from "./results.ts";
 import { tagOf } from "./tag.ts";
+import { withdrawable } from "./withdrawal.ts";
 
 export function reserve(instance: Instance): Promise<unknown> {
-  return new Promise((onReserved, onError) => {
-    instance.withConnection((connection) =>
-      new Promise<void>((released) =>
-        onReserved(reservedTag(instance.placeOn(connection), released))
-      )
-    ).catch(onError);
-  }).catch(rethrow);
+  return withdrawable((onConnection) =>
+    new Promise((onReserved, onError) => {
+      instance.withConnection((connection) =>
+        new Promise<void>((released) => {
+          onConnection();
+          onReserved(reservedTag(instance, connection, released));
+        })
+      ).catch(onError);
+    }).catch(rethrow)
+  );
 }
 
-function reservedTag(place: Place, released: () => void): object {
+function reservedTag(instance: Instance, on: ReservedConnection, released: () => void): object {
+  const pinned = new Pinned(instance), whole = pinned.placeOn(on);
   // The one session of `max: 1` outlasts the release.
-  if (place.config.options.max === 1) return Object.assign(tagOf(place), { release: released });
-  const check = new ReleaseCheck((plan) =>
+  const check = instance.config.options.max === 1 ? undefined : new ReleaseCheck((plan) =>
     `Its connection was released right after it. Under Kysely, ${
       kyselyAdvice(plan)
     }, or use the option max: 1`
   );
+  const place = check ? checkedPlace(whole, check) : whole;
+  function release(): void {
+    void pinned.inTurn(on, () => Promise.resolve(released()));
+    check?.throwIfUnused();
+  }
+  return Object.assign(tagOf(place), {
+    batch: batchOn(place),
+    cancel: pinned.cancel,
+    release,
+    [Symbol.dispose]: release,
+    [Symbol.asyncDispose]: () => Promise.resolve().then(release),
+  });
+}
+
+function checkedPlace(place: Place, check: ReleaseCheck): Place {
   const run: Place["run"] = (sent, work) =>
     place.run(sent, (on, plan) =>
       check.run(plan, () => work(on, plan), (result) => ({
         rows: result as Result,
-        count: (result as Result).count ?? 0,
+        count: result instanceof Result ? result.count ?? 0 : 0,
         query: async (question) => (await on.query(question)).rows,
       })));
-  function release(): void {
-    released();
-    check.throwIfUnused();
-  }
-  return Object.assign(tagOf({ ...place, run }), { release });
+  const atomically: Place["atomically"] = (start) =>
+    place.atomically((inside) => start(checkedPlace(inside, check)));
+  return { ...place, run, atomically };
 }

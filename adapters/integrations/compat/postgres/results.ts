@@ -6,8 +6,9 @@
 
 import { Buffer } from "node:buffer";
 import type { Field, Result as HoldfastResult } from "../../../../mod.ts";
+import type { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { setColumn } from "../../../shared/postgres/types/set-column.ts";
-import { leftOut, rowCountOf } from "../statements.ts";
+import { rowCountOf } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { parserOf, replacesParsers } from "./converters.ts";
 import type { Column, Row } from "./types.ts";
@@ -27,18 +28,36 @@ interface Summary {
   readonly columns: readonly Column[];
 }
 
+/** The statement that a result is of, and where it ran. */
+export interface Source {
+  readonly text: string;
+  readonly state: object;
+  readonly sent: StatementWatcher["statement"];
+}
+
+/** The server process and its cancel key. They are `null` before the login's end, and behind Hyperdrive. */
+export function stateOf({ pipeline }: StatementWatcher): object {
+  return pipeline?.status.key ?? { pid: null, secret: null };
+}
+
+export function sourceOf(text: string, watcher: StatementWatcher): Source {
+  return { text, state: stateOf(watcher), sent: watcher.statement };
+}
+
 export class Result extends Array<unknown> {
   #summary: Summary = { count: null, command: null, columns: [] };
+  #source: Source | undefined;
 
   /** `map()` and its relatives return plain lists. */
   static override get [Symbol.species](): ArrayConstructor {
     return Array;
   }
 
-  static with(rows: readonly unknown[], summary: Summary): Result {
+  static with(rows: readonly unknown[], summary: Summary, source: Source): Result {
     const result = new Result();
     for (const row of rows) result.push(row);
     result.#summary = summary;
+    result.#source = source;
     return result;
   }
 
@@ -54,12 +73,13 @@ export class Result extends Array<unknown> {
     return this.#summary.columns;
   }
 
-  get state(): never {
-    return leftOut("result.state", "Select pg_backend_pid()")();
+  get state(): object | null {
+    return this.#source?.state ?? null;
   }
 
-  get statement(): never {
-    return leftOut("result.statement", "Use result.columns, or the option debug")();
+  get statement(): object {
+    const { text: string, sent } = this.#source ?? {}, { columns } = this;
+    return { name: sent?.name ?? "", string, types: [...sent?.description.types ?? []], columns };
   }
 }
 
@@ -109,6 +129,7 @@ export function resultOf(
   all: readonly HoldfastResult[],
   config: Config,
   form: RowForm,
+  source: Source,
 ): Result | Result[] {
   const results: Result[] = [];
   for (const one of all) {
@@ -116,7 +137,7 @@ export function resultOf(
     const before = one.fields.length === 0 && one.rows.length === 0 ? results.pop() : undefined;
     const columns = before?.columns ?? columnsOf(one.fields, config, form);
     const rows = before ?? rowsOf(one.rows, columns, config, form);
-    results.push(Result.with(rows, { command, count: before?.count ?? count, columns }));
+    results.push(Result.with(rows, { command, count: before?.count ?? count, columns }, source));
   }
   return results.length > 1 ? results : results[0] ?? new Result();
 }

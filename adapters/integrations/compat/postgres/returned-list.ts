@@ -8,7 +8,7 @@
 import { DeadlineError, type ReservedConnection, type Transaction } from "../../../../mod.ts";
 import { wait } from "../../../../src/async/wait.ts";
 import { allSucceed, PENDING_LIST, startAll } from "../../../../src/async/promise-list.ts";
-import { isQuery } from "./query.ts";
+import { Pending } from "./pending.ts";
 
 type Runner = Transaction | ReservedConnection;
 
@@ -19,7 +19,7 @@ export async function resultOfWork(returned: unknown, on: Runner): Promise<unkno
   const value: unknown = list ?? await returned;
   if (!Array.isArray(value)) return value;
   const all = list ? [...list, ...(returned as unknown[]).filter(Array.isArray)] : value;
-  const started = startAll(all, (one) => isQuery(one) ? Promise.resolve(one) : undefined);
+  const started = startAll(all, (one) => one instanceof Pending ? Promise.resolve(one) : undefined);
   if (started.length === 0) return value;
   const ended = allSucceed(started);
   if (!list) await unlessIdle(ended, on);

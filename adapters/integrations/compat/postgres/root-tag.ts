@@ -6,24 +6,28 @@
 
 import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { leftOut } from "../statements.ts";
+import { batchOn } from "./batch.ts";
 import type { Config } from "./config.ts";
-import { PostgresError, rethrow, toStatementError } from "./errors.ts";
+import { PostgresError, rethrow } from "./errors.ts";
 import { Instance } from "./instance.ts";
 import { reserve } from "./reserved-tag.ts";
+import type { Work } from "./scopes.ts";
 import { CLOSE } from "./send.ts";
 import { tagOf } from "./tag.ts";
-import { begin, type Work } from "./transactions.ts";
+import { begin } from "./transactions.ts";
 import type { Sql } from "./types.ts";
 
 export function rootTag(config: Config): Sql {
   const instance = new Instance(config);
   const members = {
-    begin: (first: string | Work, second?: Work) =>
-      (typeof first === "function" ? begin(instance, "", first) : begin(instance, first, second))
-        .catch((error: unknown) => Promise.reject(toStatementError(error, config.limit.timeoutMs))),
+    batch: batchOn(instance),
+    begin: (first: string | Work, second?: Work) => begin(instance, first, second),
     reserve: () => reserve(instance),
     listen: (...given: Parameters<Instance["listen"]>) => instance.listen(...given).catch(rethrow),
     end: instance.end.bind(instance),
+    close: () => instance.close(),
+    [Symbol.asyncDispose]: () => instance.end(),
+    parameters: instance.connections.parameters,
     options: optionsOf(config),
     CLOSE,
     END: CLOSE,
@@ -33,12 +37,10 @@ export function rootTag(config: Config): Sql {
       "Use sql.listen() with a trigger, or keep postgres.js for logical replication",
     ),
     largeObject: leftOut("largeObject()", "Use the functions lo_get() and lo_put()"),
-    close: leftOut("close()", "Use sql.end(), or the option idle_timeout"),
   };
   const sql = Object.assign(tagOf(instance), members);
-  const get = leftOut("sql.parameters", "Use select current_setting(…)");
   const stats = (): object => instance.stats.read();
-  return Object.defineProperties(sql, { parameters: { get }, stats: { get: stats } }) as never; // the types of rows are the caller's claim
+  return Object.defineProperties(sql, { stats: { get: stats } }) as never; // the types of rows are the caller's claim
 }
 
 /** `sql.options`. Drizzle reads `transform` in this form, and Vercel knows postgres.js by `idle_timeout`. */

@@ -1,28 +1,27 @@
 /**
- * Sends a statement by the public calls of a session, a transaction or a reserved connection: as a query, a script or a
- * stream.
+ * Sends a statement by the public calls of a session, a transaction or a reserved connection: as a query, a script, a
+ * stream or a COPY.
  *
  * @module
  */
 
-import type {
-  ReservedConnection,
-  Result as HoldfastResult,
-  Session,
-  Transaction,
-} from "../../../../mod.ts";
+import type { Result as HoldfastResult, RowMode } from "../../../../mod.ts";
+import type { ValueFormat } from "../../../../src/model/result.ts";
 import { isPureRead } from "../../../../src/statement/classify.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { statementTexts } from "../../../../src/statement/statements.ts";
 import { stream } from "../../../../src/streaming/stream.ts";
+import type { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
+import { directionOf } from "../../copy/statement.ts";
 import { refuseScript, timeoutOf } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { replacesParsers, rowCorrection } from "./converters.ts";
+import { copyIn, copyOut, type CopyRequest } from "./copy-streams.ts";
+import { refusal } from "./errors.ts";
 import type { StatementValues } from "./parameters.ts";
-import { columnsOf, needsLists, Result, resultOf, type RowForm, rowsOf } from "./results.ts";
+import type { Runner } from "./place.ts";
+import { columnsOf, needsLists, Result, resultOf, type RowForm, rowsOf, sourceOf } from "./results.ts";
 import type { Column } from "./types.ts";
-
-export type Runner = Session | Transaction | ReservedConnection;
 
 /** Ends a cursor. */
 export const CLOSE: object = {};
@@ -31,6 +30,7 @@ export const CLOSE: object = {};
 export interface Mode {
   isSimple: boolean;
   form: RowForm;
+  describes?: boolean;
   cursor?: {
     readonly size: number;
     /** Whether `query_timeout` applies to the stream. In postgres.js it does for `forEach`, and not for a cursor. */
@@ -39,16 +39,27 @@ export interface Mode {
   };
 }
 
-export interface Request extends Readonly<Mode> {
-  readonly plan: Plan;
+export interface Request extends Readonly<Mode>, CopyRequest {
+  readonly watcher: StatementWatcher;
   readonly parameters: StatementValues;
   readonly config: Config;
 }
 
+/** The error of a statement that was cancelled without the server's help. */
+export function cancelled(): Error {
+  return refusal("57014", "canceling statement due to user request");
+}
+
+/** What runs in place of a statement that is only described: a read, whatever that statement does. */
+export const DESCRIBING = "select /* describe */";
+
 export async function send(on: Runner, request: Request): Promise<unknown> {
-  const { plan, parameters: { values }, config, form, cursor, isSimple } = request;
+  const { plan, parameters: { values }, config, form, cursor, isSimple, watcher } = request;
+  if (watcher.onlyDescribes) return await describe(on, request);
   const isScript = plan.classification.statements > 1;
   if (!isSimple || values.length > 0) refuseScript(plan);
+  const direction = values.length === 0 ? directionOf(plan) : undefined;
+  if (direction) return await (direction === "to stdout" ? copyOut : copyIn)(on, request);
   // A stream that is left early is rolled back. In postgres.js a write has run before its first row, and stays.
   if (cursor && isPureRead(plan.classification) && plan.classification.statements === 1) {
     return await streamTo(on, request, cursor);
@@ -57,31 +68,70 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
   const all = isScript
     ? await runScript(on, request)
     : [await on.query(plan.text, values, options)];
-  const result = resultOf(all, config, form);
+  const source = sourceOf(plan.text, watcher), result = resultOf(all, config, form, source);
   if (!cursor) return result;
   const parts = result instanceof Result ? [result] : result;
   for (const part of parts) {
     for (let at = 0; at < part.length; at += cursor.size) {
-      if (await cursor.visit(Result.with(part.slice(at, at + cursor.size), part)) === CLOSE) break;
+      const rows = Result.with(part.slice(at, at + cursor.size), part, source);
+      if (await cursor.visit(rows) === CLOSE) break;
     }
   }
-  return Result.with([], parts.at(-1) as Result); // there is at least one
+  return Result.with([], parts.at(-1) as Result, source); // there is at least one
 }
 
-function optionsOf(on: Runner, { parameters, config, form }: Request, more?: object): object {
-  const options: Record<string, unknown> = { ...more };
-  if ("reserve" in on) options["timeoutMs"] ??= timeoutOf(on);
-  if (form === "raw") options["raw"] = true;
-  else if (needsLists(config, form)) options["rowMode"] = "array";
+async function describe(on: Runner, request: Request): Promise<object> {
+  const { plan, config, watcher } = request;
+  const options = optionsOf(on, request, config.limit);
+  // A replica may not have the table yet that a write is for.
+  await on.query(plan.text, [], "reserve" in on ? Object.assign(options, PRIMARY) : options);
+  const { text, types, fields } = watcher.description;
+  const columns = fields.length > 0 ? columnsOf(fields, config, "raw") : undefined;
+  return { name: "", string: text, types: [...types], columns };
+}
+
+const PRIMARY = { readPreference: "primary" };
+
+/** The options of a call. Its getters are no keys, which a call would refuse as unknown. */
+class CallOptions {
+  declare timeoutMs?: number;
+  declare raw?: boolean;
+  declare rowMode?: RowMode;
+  readonly #watcher: StatementWatcher;
+  readonly #values: ValueFormat | undefined;
+
+  constructor(watcher: StatementWatcher, values: ValueFormat | undefined) {
+    this.#watcher = watcher;
+    this.#values = values;
+  }
+
+  get watcher(): StatementWatcher {
+    return this.#watcher;
+  }
+
+  get values(): ValueFormat | undefined {
+    return this.#values;
+  }
+}
+
+function optionsOf(on: Runner, request: Request, more: object): CallOptions {
+  const { config, form, watcher } = request;
+  const options = Object.assign(new CallOptions(watcher, formatOf(request)), more);
+  if ("reserve" in on) options.timeoutMs ??= timeoutOf(on);
+  if (form === "raw") options.raw = true;
+  else if (needsLists(config, form)) options.rowMode = "array";
+  return options;
+}
+
+function formatOf({ parameters, config, form }: Request): ValueFormat | undefined {
   const isCorrected = form !== "raw" && replacesParsers(config);
   // Without a format, `raw` would also send strings as they are.
-  if (!isCorrected && form !== "raw" && !parameters.needsFormat) return options;
-  const value = {
+  if (!isCorrected && form !== "raw" && !parameters.needsFormat) return undefined;
+  return {
     encode: parameters.encode.bind(parameters),
     keepsJsonTexts: parameters.keepsJsonTexts,
     correct: isCorrected ? rowCorrection(config) : undefined,
   };
-  return Object.defineProperty(options, "values", { value });
 }
 
 /** A transaction returns only the last result of a script. Single statements do the same there. */
@@ -96,7 +146,7 @@ async function streamTo(
   request: Request,
   { size, isLimited, visit }: NonNullable<Mode["cursor"]>,
 ): Promise<Result> {
-  const { plan, parameters, config, form } = request;
+  const { plan, parameters, config, form, watcher } = request;
   let columns: Column[] = [], count = 0;
   const host = {
     ...on["~transferHost"],
@@ -108,7 +158,7 @@ async function streamTo(
       command: "SELECT",
       count,
       columns,
-    });
+    }, sourceOf(plan.text, watcher));
   for await (
     const row of stream(
       host,
@@ -118,7 +168,9 @@ async function streamTo(
     )
   ) {
     count++;
-    if (rows.push(row) >= size && await visit(rest()) === CLOSE) break;
+    if (rows.push(row) < size) continue;
+    if (await visit(rest()) === CLOSE) break;
+    if (watcher.isCancelled) throw cancelled();
   }
   if (rows.length > 0) await visit(rest());
   return rest();

@@ -6,138 +6,87 @@
  */
 
 import {
+  findHoldfastError,
   type Isolation,
   type ReservedConnection,
-  type Transaction,
-  UsageError,
+  type Session,
 } from "../../../../mod.ts";
-import { leftOut, timeoutOf } from "../statements.ts";
-import { PostgresError, rethrow } from "./errors.ts";
+import type { Reservation } from "../../../../src/transactions/reservation.ts";
+import { timeoutOf } from "../statements.ts";
+import { toStatementError } from "./errors.ts";
 import type { Instance } from "./instance.ts";
-import { resultOfWork } from "./returned-list.ts";
-import { tagOf } from "./tag.ts";
-import type { ISql } from "./types.ts";
-
-export type Work = (sql: ISql) => unknown;
-
-/** A transaction, or a savepoint in it. */
-interface Scope {
-  readonly parent: Scope | undefined;
-  /** Of its statements. It fails with the first, even if its function has caught that. */
-  readonly errors: unknown[];
-  /** Whether another savepoint, which is neither inside nor around it, was open at the same time. */
-  overlaps: boolean;
-}
+import { Pinned } from "./pinned.ts";
+import { modeOf, type Outcome, type Run, Scopes, type Work, workOf } from "./scopes.ts";
+import { withdrawable } from "./withdrawal.ts";
 
 /** The modes that `db.transaction()` has options for. */
 const USUAL_MODE =
   /^(?:isolation level (serializable|repeatable read|read committed))? ?(read only)?$/;
 
-export async function begin(instance: Instance, given: string, work?: Work): Promise<unknown> {
-  if (typeof work !== "function") {
-    throw new UsageError("sql.begin() needs a function: sql.begin(async (sql) => { … })");
-  }
-  const mode = given.toLowerCase().replace(/[^a-z]+/g, " ").trim();
-  const [usual, isolation, readOnly] = USUAL_MODE.exec(mode) ?? [];
-  const { options, limit } = instance.config;
-  if (usual !== undefined && options.max !== 1 && limit.timeoutMs === undefined) {
-    const { value } = await instance.withSession((session) =>
-      session.transaction((tx) => new Scopes(instance).run(tx, work), {
-        timeoutMs: timeoutOf(session),
-        readOnly: readOnly !== undefined,
-        ...isolation && { isolation: isolation as Isolation },
-      })
-    );
-    return value;
-  }
-  return await instance.withConnection(async (connection) => {
-    const text = `begin ${mode}`.trim();
-    await (limit.timeoutMs === undefined
-      ? connection["~begin"](text)
-      : connection.query(text, [], limit));
-    const { value } = await new Scopes(instance).run(connection, work).catch(
-      async (error: unknown) => {
-        // If that fails, the connection is lost, and the transaction with it.
-        await connection.query("rollback", [], limit).catch(() => {});
-        throw error;
-      },
-    );
-    // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
-    if ((await connection.query("commit", [], limit)).command !== "ROLLBACK") return value;
-    throw new UsageError(
-      "The transaction was rolled back, not committed: a statement that was not awaited has failed",
-    );
+export function begin(instance: Instance, first: string | Work, second?: Work): Promise<unknown> {
+  return withdrawable(async (onConnection) => {
+    const work = workOf(first, second), mode = modeOf(first);
+    const pinned = new Pinned(instance), scopes = new Scopes(pinned, mode);
+    try {
+      return await scopes.outermost(work, (run) => {
+        const start: Run = async (on) => {
+          onConnection();
+          return await run(on);
+        };
+        return instance.hasOwnTransactions && USUAL_MODE.test(mode)
+          ? instance.withSession((session) => inTransaction(session, pinned, mode, start))
+          : instance.withConnection((on) => onReserved(on, pinned, mode, start));
+      });
+    } catch (thrown) {
+      const error = toStatementError(thrown, instance.config.limit.timeoutMs);
+      const own = pinned.mayHaveCommitted ? findHoldfastError(error) : undefined;
+      if (own?.executed === "no") Object.assign(own, { executed: "unknown" });
+      throw error;
+    }
   });
 }
 
-/** The scopes of one transaction. */
-class Scopes {
-  readonly #instance: Instance;
-  readonly #outermost: Scope = { parent: undefined, errors: [], overlaps: false };
-  readonly #openSavepoints = new Set<Scope>();
-  #count = 0;
-
-  constructor(instance: Instance) {
-    this.#instance = instance;
-  }
-
-  /** The result is in an object, because holdfast would await a list again, by its own rules. */
-  async run(
-    on: Transaction | ReservedConnection,
-    work: Work,
-    scope: Scope = this.#outermost,
-  ): Promise<{ value: unknown }> {
-    const { errors } = scope;
-    const savepoint = (first: unknown, ...rest: unknown[]): Promise<unknown> => {
-      const ofTemplate: Work = (sql) => Reflect.apply(sql, undefined, [first, ...rest]);
-      const inner = Array.isArray(first) ? ofTemplate : (rest[0] ?? first) as Work;
-      const own = { parent: scope, errors: [], overlaps: false };
-      const ended = "savepoint" in on
-        ? on.savepoint((tx) => this.run(tx, inner, own))
-        : this.#savepoint(on, inner, own);
-      return ended.then(({ value }) => value, rethrow);
-    };
-    const prepare = leftOut("prepare()", "Send begin and prepare transaction on sql.reserve()");
-    const sql = tagOf({
-      ...this.#instance.placeOn(on),
-      onError: (error) => void errors.push(error),
-    });
+function inTransaction(session: Session, pinned: Pinned, mode: string, run: Run): Promise<Outcome> {
+  const [, isolation, readOnly] = USUAL_MODE.exec(mode) ?? [];
+  pinned.session = session;
+  async function afterHandOver(ended: Promise<Outcome>): Promise<Outcome> {
+    const connection = pinned.handedOver;
+    if (!connection) return await ended;
     try {
-      const returned = work(Object.assign(sql, { savepoint, prepare }));
-      const value = await resultOfWork(returned, on);
-      if (errors.length > 0) throw errors[0];
-      return { value };
-    } catch (error) {
-      // 25P02 only says that an earlier statement has failed.
-      throw error instanceof PostgresError && error.code === "25P02" ? errors[0] ?? error : error;
-    }
-  }
-
-  async #savepoint(on: ReservedConnection, work: Work, scope: Scope): Promise<{ value: unknown }> {
-    const name = `s${this.#count++}`, { limit } = this.#instance.config;
-    for (const other of this.#openSavepoints) {
-      if (!isAround(other, scope)) other.overlaps = scope.overlaps = true;
-    }
-    this.#openSavepoints.add(scope);
-    try {
-      await on.query(`savepoint ${name}`, [], limit);
-      return await this.run(on, work, scope);
-    } catch (error) {
-      if (scope.overlaps) this.#outermost.errors.push(new UsageError(OVERLAP, { cause: error }));
-      await on.query(`rollback to ${name}`, [], limit).catch((failure: unknown) =>
-        this.#outermost.errors.push(failure)
-      );
-      throw error;
+      return await pinned.endAfter(ended, connection);
     } finally {
-      this.#openSavepoints.delete(scope);
+      void connection.release();
     }
   }
+  return session.transaction((tx) => {
+    const ended = run(tx), next = () => afterHandOver(ended);
+    return ended.then(next, next);
+  }, {
+    timeoutMs: timeoutOf(session),
+    readOnly: readOnly !== undefined,
+    ...isolation && { isolation: isolation as Isolation },
+  });
 }
 
-const OVERLAP =
-  "The transaction was rolled back: a savepoint failed beside another one, whose changes its rollback would undo too. " +
-  "Await each savepoint before the next";
+function onReserved(on: ReservedConnection, pinned: Pinned, mode: string, run: Run): Promise<Outcome> {
+  return pinned.transaction(on, `begin ${mode}`.trim(), () =>
+    new Promise((resolve, reject) => {
+      // Its function may wait for a long time, and all other statements of `max: 1` with it.
+      whenLostIdle(on, (error) => reject(pinned.loss = error));
+      run(on).finally(() => onLoss.set(on, undefined)).then(resolve, reject);
+    }));
+}
 
-function isAround(outer: Scope, { parent }: Scope): boolean {
-  return parent !== undefined && (parent === outer || isAround(outer, parent));
+/** One for each connection: that of `max: 1` serves any number of transactions. */
+const onLoss = new WeakMap<ReservedConnection, ((error: Error) => void) | undefined>();
+
+/** If a statement runs at that moment, its own error says more. */
+function whenLostIdle(on: ReservedConnection, listener: (error: Error) => void): void {
+  if (!onLoss.has(on)) {
+    void on.closed.then((error) => {
+      const { idleFailure } = on["~transferHost"].owner as Reservation;
+      if (error && idleFailure) onLoss.get(on)?.(error);
+    });
+  }
+  onLoss.set(on, listener);
 }

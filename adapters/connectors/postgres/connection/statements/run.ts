@@ -63,6 +63,7 @@ export class Run implements Request {
   sharesSync = false;
   followsCommit = false;
   defersSync = false;
+  isBesideCancel = false;
   readonly #sender: StatementSender;
   readonly #caller: Settle | Receiver;
   /** The index of the first step of the request in flight. */
@@ -168,7 +169,8 @@ export class Run implements Request {
     const last = this.steps[this.next];
     if (last?.plan) {
       if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
-      if (last.plan.mode === "describe") return this.#sendDescribed(last);
+      const isDescribed = last.plan.mode === "describe";
+      if (isDescribed && !last.options.watcher?.onlyDescribes) return this.#sendDescribed(last);
     }
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
@@ -184,6 +186,7 @@ export class Run implements Request {
   /** Ends the run with the error, unless a trial or a type check has failed and the step can be sent again. */
   #afterError(error: ServerFields | Failure, doubt: TypeStaleness): void {
     if (error instanceof Failure) return this.#finish(error);
+    if (this.isBesideCancel && error.code === "57014") return this.#settle(notRun("usable"), 0);
     const last = this.steps[this.next];
     if (error.position && last?.plan?.mode === "explained") {
       error = { ...error, position: `${Number(error.position) - EXPLAIN.length}` };

@@ -140,7 +140,8 @@ export class StatementSender implements PlanningContext {
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
     if (this.pipeline.writes.size === 0 || this.now === 0) this.now = epochMs();
-    return planStep(step, this, risk, isDescribed);
+    return step.options.watcher?.plan(step, this.pipeline) as Plan | undefined ??
+      planStep(step, this, risk, isDescribed);
   }
 
   /**

@@ -1,0 +1,156 @@
+/**
+ * One run of a statement, from its values to its result or the driver's error, and its cancellation.
+ *
+ * @module
+ */
+
+import { type Readable, Writable } from "node:stream";
+import { findHoldfastError } from "../../../../mod.ts";
+import type { Handle } from "../../../../src/lazy-sql.ts";
+import { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
+import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
+import type { Config } from "./config.ts";
+import { refusal, toStatementError } from "./errors.ts";
+import { StatementValues } from "./parameters.ts";
+import type { Place } from "./place.ts";
+import { cancelled, DESCRIBING, type Mode, send } from "./send.ts";
+import { secondsToMs } from "./server.ts";
+
+/** The default of `cancel_timeout` in postgres.js 4, in seconds. */
+const CANCEL_TIMEOUT = 5;
+
+export interface Rendered {
+  readonly text: string;
+  readonly params: readonly unknown[];
+}
+
+/** A statement or a batch that has been started. */
+export interface Running {
+  readonly result: Promise<unknown>;
+  readonly hasEnded: boolean;
+  onEnd: (() => void) | undefined;
+  /** Resolves when the server has been asked, or need not be. Never rejects. */
+  cancel(): Promise<void>;
+}
+
+export interface Task {
+  /** Throws if the statement cannot be made of its fragments. */
+  readonly read: () => Rendered;
+  readonly mode: Mode;
+  readonly config: Config;
+  /** The frames of the code that made it. An error's own stack ends at an awaited object that is no promise. */
+  readonly origin: string | undefined;
+  readonly isCancelled: boolean;
+}
+
+export class Execution implements Running {
+  /** For a COPY it resolves to the stream, which gets any later error. */
+  readonly result: Promise<unknown>;
+  readonly watcher: StatementWatcher;
+  /** The result, once it has come. */
+  outcome: unknown;
+  hasEnded = false;
+  onEnd: (() => void) | undefined;
+  readonly #place: Place;
+  readonly #task: Task;
+  #reject: (error: unknown) => void = () => {};
+  #statement: Rendered | undefined;
+  #parameters: StatementValues | undefined;
+  #stream: Readable | Writable | undefined;
+
+  constructor(place: Place, task: Task, caller?: Handle) {
+    this.#place = place;
+    this.#task = task;
+    this.watcher = new StatementWatcher(place.connections);
+    this.result = new Promise((resolve, reject) => {
+      this.#reject = reject;
+      place.sharing?.running.add(this);
+      try {
+        this.#send(resolve, caller).then((outcome) => {
+          this.#end();
+          resolve(this.outcome = outcome);
+        }, (error: unknown) => this.#fail(error));
+      } catch (error) {
+        this.#fail(error);
+      }
+    });
+  }
+
+  async cancel(): Promise<void> {
+    const { watcher } = this, stream = this.#stream;
+    if (this.hasEnded || watcher.isCancelled) return;
+    // A server that waits for the data of a COPY ignores a cancel request.
+    if (stream && !(stream instanceof Writable && stream.writableEnded)) {
+      return void stream.destroy(cancelled());
+    }
+    const { cancel_timeout: timeout } = this.#task.config.options as { cancel_timeout?: number };
+    const asked = watcher.cancel(secondsToMs(timeout ?? CANCEL_TIMEOUT) || Infinity);
+    // It still waits for a connection or for its turn, and the driver will not send it then.
+    if (!watcher.pipeline) this.#fail(cancelled());
+    await asked;
+  }
+
+  #send(resolve: (stream: unknown) => void, caller: Handle | undefined): Promise<unknown> {
+    const place = this.#place, { sharing } = place, { watcher } = this;
+    const { mode, config, isCancelled } = this.#task, { debug } = config.options;
+    const { text, values } = this.#read();
+    if (isCancelled) throw cancelled();
+    if (sharing?.stream instanceof Writable && sharing.stream.writable) {
+      throw refusal("COPY_IN_PROGRESS", "No statement can run until the stream of a COPY is ended");
+    }
+    if (typeof debug === "function") debug(0, text, values.map(unwrapped), values.map(typeHint));
+    const parameters = this.#parameters as StatementValues; // `#read` has set it
+    const onStream = (stream: Readable | Writable): void => {
+      if (sharing) sharing.stream = stream;
+      resolve(this.#stream = stream);
+    };
+    if (mode.describes) watcher.describe({ text, params: values });
+    return place.run(mode.describes ? { text: DESCRIBING, values: [] } : { text, values }, (on, plan) => {
+      if (watcher.isCancelled) return Promise.reject(cancelled());
+      if ("notifications" in on) place.connections.forwardNotifications(on);
+      return send(on, { ...mode, plan, parameters, config, watcher, onStream });
+    }, caller);
+  }
+
+  #read(): { readonly text: string; readonly values: readonly unknown[] } {
+    try {
+      const { text, params } = this.#statement = this.#task.read();
+      const { values } = this.#parameters = new StatementValues(params, this.#task.config);
+      return { text: text.toWellFormed(), values };
+    } catch (error) {
+      this.#place.onRefused?.(error);
+      throw error;
+    }
+  }
+
+  #end(): void {
+    this.hasEnded = true;
+    this.#place.sharing?.running.delete(this);
+    this.onEnd?.();
+  }
+
+  #fail(thrown: unknown): void {
+    if (this.hasEnded) return;
+    this.#end();
+    const error = this.#toDriverError(thrown);
+    this.#place.onError?.(error);
+    if (this.#stream) this.#stream.destroy(error as Error);
+    else this.#reject(error);
+  }
+
+  #toDriverError(thrown: unknown): unknown {
+    const { config, origin } = this.#task, parameters = this.#parameters;
+    const isWithheld = this.watcher.wasWithheld && findHoldfastError(thrown)?.executed === "no";
+    const error = isWithheld
+      ? cancelled()
+      : parameters?.refusalBehind(thrown) ?? toStatementError(thrown, config.limit.timeoutMs);
+    if (error === thrown || !(error instanceof Error)) return error;
+    const values = parameters?.values.map(unwrapped), enumerable = Boolean(config.options.debug);
+    error.stack += origin ?? "";
+    return Object.defineProperties(error, {
+      query: { value: this.#statement?.text, enumerable },
+      parameters: { value: values, enumerable },
+      args: { value: values, enumerable },
+    });
+  }
+}
