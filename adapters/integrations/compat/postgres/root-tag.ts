@@ -4,13 +4,13 @@
  * @module
  */
 
-import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { leftOut } from "../statements.ts";
 import type { Config } from "./config.ts";
 import { PostgresError, rethrow, toStatementError } from "./errors.ts";
 import { Instance } from "./instance.ts";
 import { reserve } from "./reserved-tag.ts";
 import { CLOSE } from "./send.ts";
+import { optionsOf } from "./shown-options.ts";
 import { tagOf } from "./tag.ts";
 import { begin, type Work } from "./transactions.ts";
 import type { Sql } from "./types.ts";
@@ -39,20 +39,4 @@ export function rootTag(config: Config): Sql {
   const get = leftOut("sql.parameters", "Use select current_setting(…)");
   const stats = (): object => instance.stats.read();
   return Object.defineProperties(sql, { parameters: { get }, stats: { get: stats } }) as never; // the types of rows are the caller's claim
-}
-
-/** `sql.options`. Drizzle reads `transform` in this form, and Vercel knows postgres.js by `idle_timeout`. */
-function optionsOf(
-  { options, parsers, serializers, column, toColumn, value, row, target }: Config,
-): object {
-  const transform = {
-    undefined: options.transform?.undefined as unknown,
-    column: { from: column, to: toColumn },
-    value: { from: value },
-    row: { from: row },
-  };
-  const ofClient = "server" in target
-    ? {}
-    : { idle_timeout: sessionOf(target)["~parts"].client.settings.pool.idleTimeoutMs / 1000 };
-  return { ...options, ...ofClient, transform, parsers, serializers };
 }

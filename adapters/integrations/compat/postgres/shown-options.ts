@@ -1,0 +1,24 @@
+/**
+ * What `sql.options` shows.
+ *
+ * @module
+ */
+
+import { sessionOf } from "../../../shared/query-builders/session.ts";
+import type { Config } from "./config.ts";
+
+/** Drizzle reads `transform` in this form, and Vercel knows postgres.js by `idle_timeout`. */
+export function optionsOf(
+  { options, parsers, serializers, column, toColumn, value, row, target }: Config,
+): object {
+  const transform = {
+    undefined: options.transform?.undefined as unknown,
+    column: { from: column, to: toColumn },
+    value: { from: value },
+    row: { from: row },
+  };
+  const ofClient = "server" in target
+    ? {}
+    : { idle_timeout: sessionOf(target)["~parts"].client.settings.pool.idleTimeoutMs / 1000 };
+  return { ...options, ...ofClient, transform, parsers, serializers };
+}
