@@ -216,6 +216,14 @@ export abstract class LeaseHolder {
     if (lease) this.pool.destroy(lease, because);
   }
 
+  /** Gives up the connection for another holder, which has to clear its session. */
+  protected passTo(other: LeaseHolder): Lease | undefined {
+    other.isTainted = this.isTainted;
+    other.runsCode = this.runsCode;
+    other.needsReset = other.mayHaveSet = true;
+    return this.detach();
+  }
+
   /** Forgets the connection and its state. `undefined`: a failed attempt has closed it already. */
   protected detach(): Lease | undefined {
     const { lease } = this;

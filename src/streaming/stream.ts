@@ -52,7 +52,12 @@ export function stream<R>(
     text,
     params: [...values],
     fragment,
-    options: driverOptions({ ...options, limit: host.limit, values: given.values, watcher: given.watcher }),
+    options: driverOptions({
+      ...options,
+      limit: host.limit,
+      values: given.values,
+      watcher: given.watcher,
+    }),
   };
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;

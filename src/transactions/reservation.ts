@@ -243,10 +243,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     throw new UsageError(cannotHold(endpoint.connector.name), { endpoint: endpoint.id });
   }
 
-  /** Takes the connection of an open transaction, which may have written and changed its session. */
+  /** Takes the connection of an open transaction, which may have written. */
   continueOn(endpoint: HealthEndpoint, lease: Lease): void {
     this.#isUnused = false;
-    this.#hasWritten = this.needsReset = this.mayHaveSet = true;
+    this.#hasWritten = true;
     this.#adopt(endpoint, lease);
   }
 

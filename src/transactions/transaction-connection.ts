@@ -304,10 +304,9 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   /** Gives the connection, with its begun transaction, to a holder on which statements may end that. */
   handOver(to: Reservation): void {
     this.#timeoutOrThrow();
-    const { isTainted, runsCode, refused } = this;
     this.state = "over";
-    Object.assign(to, { isTainted, runsCode, refused });
-    to.continueOn(this.endpoint as HealthEndpoint, this.detach() as Lease); // or it has thrown
+    to.refused = this.refused;
+    to.continueOn(this.endpoint as HealthEndpoint, this.passTo(to) as Lease); // or it has thrown
   }
 
   /** Returns the connection to the pool, after the transaction's end. */

@@ -5,7 +5,7 @@
  */
 
 import { EMPTY } from "../../../../src/statement/tag/compose.ts";
-import { fragment, NEST } from "../../../../src/statement/tag/fragment.ts";
+import { fragment } from "../../../../src/statement/tag/fragment.ts";
 import { refusal, toStatementError } from "./errors.ts";
 import type { Execution, Running } from "./execution.ts";
 import { type Call, Pending } from "./pending.ts";
@@ -20,7 +20,9 @@ export function batchOn(place: Place): (given: unknown) => Pending {
 }
 
 function checked(given: unknown): Query[] {
-  if (!Array.isArray(given)) throw refusal("BATCH_NOT_ARRAY", "sql.batch() takes a list of statements");
+  if (!Array.isArray(given)) {
+    throw refusal("BATCH_NOT_ARRAY", "sql.batch() takes a list of statements");
+  }
   const seen = new Set<Query>();
   for (const [at, one] of given.entries()) {
     if (!(one instanceof Pending)) throw refusal("BATCH_NOT_QUERY", `Item ${at} is no statement`);
@@ -41,7 +43,7 @@ class Batch extends Pending {
 
   constructor(place: Place, queries: readonly Query[]) {
     // The rules for tenants judge it by this text.
-    const texts = queries.map((query) => query[NEST]());
+    const texts = queries.map((query) => Query.fragmentOf(query));
     super(place, texts.length > 0 ? fragment(["", ...texts.map(() => "\n;")], texts) : EMPTY);
     this.#parts = queries.map((query, at) => Query.joinBatch(query, () => this.#runningOf(at)));
   }

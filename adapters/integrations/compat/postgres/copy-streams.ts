@@ -98,11 +98,15 @@ export async function copyIn(on: Runner, request: CopyRequest): Promise<void> {
       done(error);
     },
   });
-  const write = async (chunk: Uint8Array, isLast: boolean) => await copy.write(checked(chunk, isLast));
+  const write = async (chunk: Uint8Array, isLast: boolean) =>
+    await copy.write(checked(chunk, isLast));
   request.onStream(stream);
+  const closed = new Promise((resolve) => stream.once("close", resolve));
   await ended.finally(() => {
     copy.fail();
     activity.end();
+    // Its own error is emitted before `sql.end()` resolves.
+    return stream.destroyed ? closed : undefined;
   });
 }
 

@@ -79,6 +79,8 @@ export class Execution implements Running {
   async cancel(): Promise<void> {
     const { watcher } = this, stream = this.#stream;
     if (this.hasEnded || watcher.isCancelled) return;
+    // Whoever cancels it expects its failure, and may ask for that later.
+    this.result.catch(() => {});
     // A server that waits for the data of a COPY ignores a cancel request.
     if (stream && !(stream instanceof Writable && stream.writableEnded)) {
       return void stream.destroy(cancelled());
@@ -105,11 +107,15 @@ export class Execution implements Running {
       resolve(this.#stream = stream);
     };
     if (mode.describes) watcher.describe({ text, params: values });
-    return place.run(mode.describes ? { text: DESCRIBING, values: [] } : { text, values }, (on, plan) => {
-      if (watcher.isCancelled) return Promise.reject(cancelled());
-      if ("notifications" in on) place.connections.forwardNotifications(on);
-      return send(on, { ...mode, plan, parameters, config, watcher, onStream });
-    }, caller);
+    return place.run(
+      mode.describes ? { text: DESCRIBING, values: [] } : { text, values },
+      (on, plan) => {
+        if (watcher.isCancelled) return Promise.reject(cancelled());
+        if ("notifications" in on) place.connections.forwardNotifications(on);
+        return send(on, { ...mode, plan, parameters, config, watcher, onStream });
+      },
+      caller,
+    );
   }
 
   #read(): { readonly text: string; readonly values: readonly unknown[] } {

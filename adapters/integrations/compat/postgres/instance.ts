@@ -98,8 +98,10 @@ export class Instance implements Place {
     }
     // The result is in an object, because holdfast would await a list again, by its own rules.
     const work = async (tx: Transaction) => ({ value: await start(new Pinned(this).placeOn(tx)) });
-    return this.withSession(async (session) =>
-      (await session.transaction(work, { timeoutMs: timeoutOf(session) })).value, caller as Session | undefined);
+    return this.withSession(
+      async (session) => (await session.transaction(work, { timeoutMs: timeoutOf(session) })).value,
+      caller as Session | undefined,
+    );
   }
 
   /** Whether `db.transaction()` can serve: it has no timeout for a statement, and is not on the session of `max: 1`. */
@@ -167,7 +169,9 @@ export class Instance implements Place {
         ...onError && { onError: (error: unknown) => onError(toPostgresError(error)) },
         timeoutMs: MAX_TIMEOUT_MS,
       };
-      Object.defineProperty(options, "onProcess", { value: (pid?: number) => state.pid = pid ?? null });
+      Object.defineProperty(options, "onProcess", {
+        value: (pid?: number) => state.pid = pid ?? null,
+      });
       const subscription = await db.listen(channel, (payload) => listener(payload), options);
       this.#subscriptions.add(subscription);
       const unlisten = async (): Promise<void> => {

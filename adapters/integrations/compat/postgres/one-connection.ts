@@ -28,6 +28,16 @@ export function releaseWithoutReset(connection: ReservedConnection): void {
   void connection.release();
 }
 
+/** One listener at a time: a reaction for each would stay for as long as the connection of `max: 1` does. */
+const onLoss = new WeakMap<ReservedConnection, ((error: Error) => void) | undefined>();
+
+/** Returns the function that removes the listener. */
+export function whenLost(on: ReservedConnection, listener: (error: Error) => void): () => void {
+  if (!onLoss.has(on)) void on.closed.then((error) => error && onLoss.get(on)?.(error));
+  onLoss.set(on, listener);
+  return () => onLoss.get(on) === listener && void onLoss.set(on, undefined);
+}
+
 const LOST_TRANSACTION =
   "The connection was lost in a transaction, and the statement was not sent, because it would run outside it. " +
   "Send rollback, and start the transaction again";

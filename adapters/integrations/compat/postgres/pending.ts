@@ -21,17 +21,16 @@ export interface Call {
 }
 
 export abstract class Pending {
-  protected readonly place: Place;
-  /** Its text in another statement. */
-  protected readonly fragment: SqlFragment;
-  protected running: Running | undefined;
+  readonly #place: Place;
+  readonly #fragment: SqlFragment;
+  #running: Running | undefined;
   readonly #lazy: Promise<unknown> | undefined;
   #result: Promise<unknown> | undefined;
   #isCancelled = false;
   #signal: AbortSignal | undefined;
 
   constructor(place: Place, text: SqlFragment) {
-    this.place = place;
+    this.#place = place;
     const lazy = place.handle &&
       lazyStatement(
         text,
@@ -39,7 +38,21 @@ export abstract class Pending {
         (caller, statement, params) => this.#run(() => readFor(caller, statement, params), caller),
       );
     this.#lazy = lazy;
-    this.fragment = lazy ?? text;
+    this.#fragment = lazy ?? text;
+  }
+
+  // Getters, because `console.log` would show a field, and the place has the password.
+  protected get place(): Place {
+    return this.#place;
+  }
+
+  /** Its text in another statement. */
+  protected get fragment(): SqlFragment {
+    return this.#fragment;
+  }
+
+  protected get running(): Running | undefined {
+    return this.#running;
   }
 
   protected abstract begin(call: Call): Running;
@@ -66,32 +79,34 @@ export abstract class Pending {
   /** A failure is an unhandled rejection only if nobody has asked for the result by then. */
   execute(): this {
     const result = this.#start();
-    if (this.place.onError) result.catch(() => {});
+    if (this.#place.onError) result.catch(() => {});
     return this;
   }
 
   cancel(): Promise<void> {
-    this.place.connections.requireOwnDriver("cancel()");
+    this.#place.connections.requireOwnDriver("cancel()");
     this.#isCancelled = true;
-    return this.running?.cancel() ?? Promise.resolve();
+    this.#result?.catch(() => {});
+    return this.#running?.cancel() ?? Promise.resolve();
   }
 
   /** A later signal replaces an earlier one. */
   signal(signal: AbortSignal | undefined): this {
     if (!signal) return this;
-    this.place.connections.requireOwnDriver("signal()");
+    this.#place.connections.requireOwnDriver("signal()");
     this.#signal = signal;
-    if (this.running) this.#listen(this.running, signal);
+    if (this.#running) this.#listen(this.#running, signal);
     return this;
   }
 
   #start(): Promise<unknown> {
-    return this.#result ??= this.#lazy?.then() ?? this.#run(() => render(this.fragment, "postgres"));
+    return this.#result ??= this.#lazy?.then() ??
+      this.#run(() => render(this.#fragment, "postgres"));
   }
 
   #run(read: Call["read"], caller?: Handle): Promise<unknown> {
     const signal = this.#signal, isCancelled = this.#isCancelled || signal?.aborted === true;
-    const running = this.running = this.begin({ read, caller, isCancelled });
+    const running = this.#running = this.begin({ read, caller, isCancelled });
     if (signal) this.#listen(running, signal);
     return running.result;
   }

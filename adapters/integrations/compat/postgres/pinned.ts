@@ -7,14 +7,17 @@
  * @module
  */
 
-import { ReservedConnection, type Session, type Transaction, UsageError } from "../../../../mod.ts";
+import {
+  type ReservedConnection,
+  type Session,
+  type Transaction,
+  UsageError,
+} from "../../../../mod.ts";
+import { handOver } from "../../../../src/hand-over.ts";
 import { type Plan, planFor } from "../../../../src/statement/statement-cache.ts";
-import type { SessionHost } from "../../../../src/streaming/host.ts";
-import { Reservation } from "../../../../src/transactions/reservation.ts";
-import type { TransactionConnection } from "../../../../src/transactions/transaction-connection.ts";
 import { directionOf } from "../../copy/statement.ts";
 import { timeoutOf } from "../statements.ts";
-import { refusal } from "./errors.ts";
+import { refusal, toPostgresError } from "./errors.ts";
 import { isLost } from "./one-connection.ts";
 import type { Holder, Place, Sharing, Work } from "./place.ts";
 import type { Statement } from "./session-changes.ts";
@@ -60,11 +63,14 @@ export class Pinned {
     const hasOwnLimits = parent.handle !== undefined || config.limit.timeoutMs !== undefined;
     if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
     const run: Place["run"] = (sent, work) => {
+      if (this.loss) return Promise.reject(lostEarlier(this.loss));
       const plan = planFor(plans, sent.text, "postgres");
       const send = (on: Holder) => parent.runOn(on, { plan, values: sent.values }, work);
       this.mayHaveCommitted ||= commits(plan);
       if (directionOf(plan)) return this.#hold(holder, send);
-      if (!plan.control?.movesBoundary || !("savepoint" in holder)) return this.inTurn(holder, send);
+      if (!plan.control?.movesBoundary || !("savepoint" in holder)) {
+        return this.inTurn(holder, send);
+      }
       return this.#hold(holder, async () => await send(await this.#handOver(holder)));
     };
     return {
@@ -84,9 +90,18 @@ export class Pinned {
     const held = this.#held;
     // Later statements go on waiting until this one is asked for.
     let result: Promise<T>;
-    const asked = held.then(() => void (result = (async () => await work(this.handedOver ?? holder))()));
+    const asked = held.then(() =>
+      void (result = (async () => await work(this.handedOver ?? holder))())
+    );
     this.#holdUntil(asked);
     return asked.then(() => result);
+  }
+
+  /** Returns whether nothing ran on the connection. Then no statement has reported the loss, and later ones name it. */
+  noteLoss(on: ReservedConnection, error: Error): boolean {
+    const host = on["~transferHost"];
+    if (host.kind === "reserved" && host.owner.idleFailure) this.loss = error;
+    return this.loss !== undefined;
   }
 
   /** Cancels each statement that has not ended. */
@@ -112,23 +127,13 @@ export class Pinned {
   async #handOver(transaction: Transaction): Promise<ReservedConnection> {
     if (this.handedOver) return this.handedOver;
     if (this.savepoints > 0) {
-      throw new UsageError("A statement in a savepoint cannot end the transaction: send it outside");
+      throw new UsageError(
+        "A statement in a savepoint cannot end the transaction: send it outside",
+      );
     }
     const { session } = this;
     if (!session) throw new UsageError("A statement in a batch cannot end its transaction");
-    const from = transaction["~transferHost"].owner as TransactionConnection;
-    const terms = await (session["~transferHost"] as SessionHost).terms({
-      timeoutMs: timeoutOf(session),
-      idleTimeoutMs: 0,
-    });
-    await from.lastTurn;
-    // It takes no snapshot, and brings the BEGIN that waits for a statement.
-    if (from.begin && !from.refused) await transaction.query("show transaction_isolation");
-    const to = new Reservation(from.scope, { ...terms, onPrimary: from.needsPrimary });
-    from.handOver(to);
-    to.rejectsFailedCommit = false;
-    to.otherSettings = from.otherSettings;
-    return this.handedOver = new ReservedConnection(to, session["~statementOwner"]);
+    return this.handedOver = await handOver(transaction, session, timeoutOf(session));
   }
 
   /** Runs the statements in the program's open transaction, or else in one of their own. */
@@ -164,6 +169,11 @@ export class Pinned {
   }
 }
 
+function lostEarlier(loss: Error): Error {
+  const error = refusal("CONNECTION_CLOSED", "The connection was lost, and its session with it");
+  return Object.defineProperty(error, "cause", { value: toPostgresError(loss) });
+}
+
 export function notCommitted(): Error {
   return refusal(
     "TRANSACTION_ROLLED_BACK",
@@ -173,10 +183,12 @@ export function notCommitted(): Error {
 
 /** After the statements that were asked for. */
 async function stateOf(on: ReservedConnection): Promise<ReservedConnection["transactionState"]> {
-  await (on["~transferHost"].owner as Reservation).lastTurn;
+  const host = on["~transferHost"];
+  if (host.kind === "reserved") await host.owner.lastTurn;
   return on.transactionState;
 }
 
 function commits({ control }: Plan): boolean {
-  return control?.commands.some((one) => one === "commit" || one === "prepare transaction") === true;
+  return control?.commands.some((one) => one === "commit" || one === "prepare transaction") ===
+    true;
 }

@@ -47,6 +47,15 @@ export class Query extends Pending {
     this.#config = place.config;
   }
 
+  static {
+    // Not a method: the declarations of an exported class cannot have a computed name.
+    Object.defineProperty(Query.prototype, NEST, {
+      value(this: Query) {
+        return this.fragment;
+      },
+    });
+  }
+
   /** `undefined`: it can be a part of a batch. */
   static whyNoBatch(query: Query): "ran" | "mode" | undefined {
     if (query.running || query.#fromBatch) return "ran";
@@ -54,14 +63,18 @@ export class Query extends Pending {
   }
 
   /** From now on it gets its result by `fromBatch`. Returns the function that runs it as a part of that batch. */
-  static joinBatch(query: Query, fromBatch: () => Running): (place: Place, call: Call) => Execution {
+  static joinBatch(
+    query: Query,
+    fromBatch: () => Running,
+  ): (place: Place, call: Call) => Execution {
     query.#fromBatch = fromBatch;
     return (place, { caller, isCancelled }) =>
       query.#execute(place, { caller, isCancelled, read: () => readFor(caller, query.fragment) });
   }
 
-  [NEST](): SqlFragment {
-    return this.fragment;
+  /** Its text in another statement. */
+  static fragmentOf(query: Query): SqlFragment {
+    return query.fragment;
   }
 
   get text(): string {

@@ -10,6 +10,7 @@ import { kyselyAdvice, ReleaseCheck } from "../../../shared/query-builders/lone-
 import { batchOn } from "./batch.ts";
 import { rethrow } from "./errors.ts";
 import type { Instance } from "./instance.ts";
+import { whenLost } from "./one-connection.ts";
 import { Pinned } from "./pinned.ts";
 import type { Place } from "./place.ts";
 import { Result } from "./results.ts";
@@ -32,13 +33,21 @@ export function reserve(instance: Instance): Promise<unknown> {
 function reservedTag(instance: Instance, on: ReservedConnection, released: () => void): object {
   const pinned = new Pinned(instance), whole = pinned.placeOn(on);
   // The one session of `max: 1` outlasts the release.
-  const check = instance.config.options.max === 1 ? undefined : new ReleaseCheck((plan) =>
-    `Its connection was released right after it. Under Kysely, ${
-      kyselyAdvice(plan)
-    }, or use the option max: 1`
-  );
+  const check = instance.config.options.max === 1
+    ? undefined
+    : new ReleaseCheck((plan) =>
+      `Its connection was released right after it. Under Kysely, ${
+        kyselyAdvice(plan)
+      }, or use the option max: 1`
+    );
   const place = check ? checkedPlace(whole, check) : whole;
+  // A program need not release a connection that is lost.
+  const stopWatching = whenLost(on, (error) => {
+    pinned.noteLoss(on, error);
+    released();
+  });
   function release(): void {
+    stopWatching();
     void pinned.inTurn(on, () => Promise.resolve(released()));
     check?.throwIfUnused();
   }

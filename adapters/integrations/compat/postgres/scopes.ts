@@ -6,7 +6,6 @@
 
 import { Writable } from "node:stream";
 import { type ReservedConnection, UsageError } from "../../../../mod.ts";
-import { lostEarlier } from "../../../../src/transactions/reserve-loss.ts";
 import { literal } from "../../../shared/postgres/admin/server-settings.ts";
 import { batchOn } from "./batch.ts";
 import { PostgresError, refusal, rethrow } from "./errors.ts";
@@ -74,7 +73,11 @@ export class Scopes {
     return this.#enter(this.#outermost, work, enclose);
   }
 
-  async #enter(scope: Scope, work: Work, enclose: (run: Run) => Promise<Outcome>): Promise<unknown> {
+  async #enter(
+    scope: Scope,
+    work: Work,
+    enclose: (run: Run) => Promise<Outcome>,
+  ): Promise<unknown> {
     let working: Promise<Outcome> | undefined;
     const ended: Promise<Outcome> = enclose((on) =>
       new Promise((resolve, reject) => {
@@ -104,7 +107,10 @@ export class Scopes {
     try {
       const value = await resultOfWork(work(sql), on);
       if (scope.state === "open" && this.#isCopying) {
-        throw refusal("COPY_IN_PROGRESS", "The transaction's function has returned before its COPY was ended");
+        throw refusal(
+          "COPY_IN_PROGRESS",
+          "The transaction's function has returned before its COPY was ended",
+        );
       }
       if (pinned.isHeld) await pinned.inTurn(on, () => Promise.resolve());
       if (errors.length > 0) throw errors[0];
@@ -151,7 +157,10 @@ export class Scopes {
     };
     const begin = async (first: unknown, second?: unknown): Promise<unknown> => {
       if (![this.#mode, ""].includes(modeOf(first))) {
-        throw refusal(NESTED, "A nested transaction is a savepoint, which cannot have another mode");
+        throw refusal(
+          NESTED,
+          "A nested transaction is a savepoint, which cannot have another mode",
+        );
       }
       return await this.#savepoint(on, workOf(first, second), scopeIn(scope, true));
     };
@@ -171,9 +180,8 @@ export class Scopes {
       const message = "The statement was not sent, because sql.rollback() has been called";
       return Promise.reject(refusal("TRANSACTION_ROLLED_BACK", message));
     }
-    const { loss } = this.#pinned;
-    if (loss) return Promise.reject(lostEarlier(loss));
-    return this.#outermost.state === "ended" ? Promise.reject(hasEnded()) : undefined;
+    const isOver = this.#outermost.state === "ended" && !this.#pinned.loss;
+    return isOver ? Promise.reject(hasEnded()) : undefined;
   }
 
   #savepoint(holder: Holder, work: Work, scope: Scope): Promise<unknown> {
@@ -203,7 +211,9 @@ export class Scopes {
       if (scope.overlaps) errors.push(new UsageError(OVERLAP, { cause: error }));
       // After the transaction's end, the connection may be another's.
       if (state !== "open" || this.#pinned.loss) throw error;
-      await on.query(`rollback to ${name}`, [], limit).catch((failure: unknown) => errors.push(failure));
+      await on.query(`rollback to ${name}`, [], limit).catch((failure: unknown) =>
+        errors.push(failure)
+      );
       throw error;
     } finally {
       this.#openSavepoints.delete(scope);
@@ -222,7 +232,11 @@ function scopeIn(parent: Scope | undefined, isNested: boolean): Scope {
 }
 
 function hasEnded(): Error {
-  return refusal("UNSAFE_TRANSACTION", "The transaction has ended", ": await each of its statements");
+  return refusal(
+    "UNSAFE_TRANSACTION",
+    "The transaction has ended",
+    ": await each of its statements",
+  );
 }
 
 function isAround(outer: Scope, { parent }: Scope): boolean {

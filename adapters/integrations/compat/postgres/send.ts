@@ -20,7 +20,15 @@ import { copyIn, copyOut, type CopyRequest } from "./copy-streams.ts";
 import { refusal } from "./errors.ts";
 import type { StatementValues } from "./parameters.ts";
 import type { Runner } from "./place.ts";
-import { columnsOf, needsLists, Result, resultOf, type RowForm, rowsOf, sourceOf } from "./results.ts";
+import {
+  columnsOf,
+  needsLists,
+  Result,
+  resultOf,
+  type RowForm,
+  rowsOf,
+  sourceOf,
+} from "./results.ts";
 import type { Column } from "./types.ts";
 
 /** Ends a cursor. */
@@ -130,7 +138,7 @@ function formatOf({ parameters, config, form }: Request): ValueFormat | undefine
   return {
     encode: parameters.encode.bind(parameters),
     keepsJsonTexts: parameters.keepsJsonTexts,
-    correct: isCorrected ? rowCorrection(config) : undefined,
+    ...isCorrected && { correct: rowCorrection(config) },
   };
 }
 

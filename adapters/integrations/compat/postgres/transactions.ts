@@ -11,10 +11,10 @@ import {
   type ReservedConnection,
   type Session,
 } from "../../../../mod.ts";
-import type { Reservation } from "../../../../src/transactions/reservation.ts";
 import { timeoutOf } from "../statements.ts";
 import { toStatementError } from "./errors.ts";
 import type { Instance } from "./instance.ts";
+import { whenLost } from "./one-connection.ts";
 import { Pinned } from "./pinned.ts";
 import { modeOf, type Outcome, type Run, Scopes, type Work, workOf } from "./scopes.ts";
 import { withdrawable } from "./withdrawal.ts";
@@ -68,25 +68,17 @@ function inTransaction(session: Session, pinned: Pinned, mode: string, run: Run)
   });
 }
 
-function onReserved(on: ReservedConnection, pinned: Pinned, mode: string, run: Run): Promise<Outcome> {
+function onReserved(
+  on: ReservedConnection,
+  pinned: Pinned,
+  mode: string,
+  run: Run,
+): Promise<Outcome> {
   return pinned.transaction(on, `begin ${mode}`.trim(), () =>
     new Promise((resolve, reject) => {
       // Its function may wait for a long time, and all other statements of `max: 1` with it.
-      whenLostIdle(on, (error) => reject(pinned.loss = error));
-      run(on).finally(() => onLoss.set(on, undefined)).then(resolve, reject);
+      // If a statement runs at that moment, its own error says more.
+      const stop = whenLost(on, (error) => pinned.noteLoss(on, error) && reject(error));
+      run(on).finally(stop).then(resolve, reject);
     }));
-}
-
-/** One for each connection: that of `max: 1` serves any number of transactions. */
-const onLoss = new WeakMap<ReservedConnection, ((error: Error) => void) | undefined>();
-
-/** If a statement runs at that moment, its own error says more. */
-function whenLostIdle(on: ReservedConnection, listener: (error: Error) => void): void {
-  if (!onLoss.has(on)) {
-    void on.closed.then((error) => {
-      const { idleFailure } = on["~transferHost"].owner as Reservation;
-      if (error && idleFailure) onLoss.get(on)?.(error);
-    });
-  }
-  onLoss.set(on, listener);
 }
