@@ -6,12 +6,12 @@
 
 import { EMPTY } from "../../../../src/statement/tag/compose.ts";
 import { fragment } from "../../../../src/statement/tag/fragment.ts";
+import { cancelled } from "./cancellation.ts";
 import { refusal, toStatementError } from "./errors.ts";
 import type { Execution, Running } from "./execution.ts";
 import { type Call, Pending } from "./pending.ts";
 import type { Place } from "./place.ts";
 import { Query } from "./query.ts";
-import { cancelled } from "./send.ts";
 
 type Part = ReturnType<typeof Query.joinBatch>;
 

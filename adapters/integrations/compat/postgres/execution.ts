@@ -8,16 +8,18 @@ import { type Readable, Writable } from "node:stream";
 import { findHoldfastError } from "../../../../mod.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
+import { CANCEL_LIMIT_MS } from "../../../shared/postgres/protocol/cancel-request.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
+import { asTimeout, cancelled, unanswered } from "./cancellation.ts";
 import type { Config } from "./config.ts";
-import { refusal, toStatementError } from "./errors.ts";
+import { refusal, toPostgresError } from "./errors.ts";
 import { StatementValues } from "./parameters.ts";
 import type { Place } from "./place.ts";
-import { cancelled, DESCRIBING, type Mode, send } from "./send.ts";
+import { DESCRIBING, type Mode, send } from "./send.ts";
 import { secondsToMs } from "./server.ts";
 
-/** The default of `cancel_timeout` in postgres.js 4, in seconds. */
-const CANCEL_TIMEOUT = 5;
+/** The default of `cancel_timeout` in postgres.js 4. After `query_timeout` the wait is shorter: that is for a silent server. */
+const CANCEL_TIMEOUT_MS = 5_000;
 
 export interface Rendered {
   readonly text: string;
@@ -57,6 +59,10 @@ export class Execution implements Running {
   #statement: Rendered | undefined;
   #parameters: StatementValues | undefined;
   #stream: Readable | Writable | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isLate = false;
+  /** Whether it is a cursor that may have begun a transaction, which has to end before its caller goes on. */
+  #holdsConnection = false;
 
   constructor(place: Place, task: Task, caller?: Handle) {
     this.#place = place;
@@ -65,6 +71,7 @@ export class Execution implements Running {
     this.result = new Promise((resolve, reject) => {
       this.#reject = reject;
       place.sharing?.running.add(this);
+      this.#startTimer();
       try {
         this.#send(resolve, caller).then((outcome) => {
           this.#end();
@@ -76,20 +83,41 @@ export class Execution implements Running {
     });
   }
 
-  async cancel(): Promise<void> {
+  /** A cursor with a function sends further statements by itself. */
+  get goesOn(): Promise<unknown> | undefined {
+    const { cursor } = this.#task.mode;
+    return cursor && !cursor.isPulled ? this.result : undefined;
+  }
+
+  cancel(): Promise<void> {
+    // Whoever cancels it expects its failure, and may ask for that later.
+    if (!this.hasEnded) this.result.catch(() => {});
+    return this.#cancel(CANCEL_TIMEOUT_MS);
+  }
+
+  async #cancel(defaultMs: number): Promise<void> {
     const { watcher } = this, stream = this.#stream;
     if (this.hasEnded || watcher.isCancelled) return;
-    // Whoever cancels it expects its failure, and may ask for that later.
-    this.result.catch(() => {});
     // A server that waits for the data of a COPY ignores a cancel request.
     if (stream && !(stream instanceof Writable && stream.writableEnded)) {
       return void stream.destroy(cancelled());
     }
-    const { cancel_timeout: timeout } = this.#task.config.options as { cancel_timeout?: number };
-    const asked = watcher.cancel(secondsToMs(timeout ?? CANCEL_TIMEOUT) || Infinity);
+    const { cancel_timeout: given } = this.#task.config.options as { cancel_timeout?: number };
+    const timeoutMs = given === undefined ? defaultMs : secondsToMs(given || Infinity);
+    const asked = watcher.cancel(timeoutMs, () => this.#fail(unanswered()));
     // It still waits for a connection or for its turn, and the driver will not send it then.
-    if (!watcher.pipeline) this.#fail(cancelled());
+    if (!watcher.pipeline && !this.#holdsConnection) this.#fail(cancelled());
     await asked;
+  }
+
+  /** `query_timeout` counts from the start. As in postgres.js, it does not apply to a cursor or a COPY. */
+  #startTimer(): void {
+    const { config: { limit: { timeoutMs } }, mode: { cursor } } = this.#task;
+    if (timeoutMs === undefined || cursor && !cursor.isLimited) return;
+    this.#timer = setTimeout(() => {
+      this.#isLate = !this.watcher.isCancelled;
+      void this.#cancel(CANCEL_LIMIT_MS);
+    }, timeoutMs);
   }
 
   #send(resolve: (stream: unknown) => void, caller: Handle | undefined): Promise<unknown> {
@@ -103,6 +131,7 @@ export class Execution implements Running {
     if (typeof debug === "function") debug(0, text, values.map(unwrapped), values.map(typeHint));
     const parameters = this.#parameters as StatementValues; // `#read` has set it
     const onStream = (stream: Readable | Writable): void => {
+      clearTimeout(this.#timer);
       if (sharing) sharing.stream = stream;
       resolve(this.#stream = stream);
     };
@@ -112,6 +141,7 @@ export class Execution implements Running {
       (on, plan) => {
         if (watcher.isCancelled) return Promise.reject(cancelled());
         if ("notifications" in on) place.connections.forwardNotifications(on);
+        this.#holdsConnection = mode.cursor !== undefined && "notifications" in on;
         return send(on, { ...mode, plan, parameters, config, watcher, onStream });
       },
       caller,
@@ -131,6 +161,7 @@ export class Execution implements Running {
 
   #end(): void {
     this.hasEnded = true;
+    clearTimeout(this.#timer);
     this.#place.sharing?.running.delete(this);
     this.onEnd?.();
   }
@@ -147,9 +178,10 @@ export class Execution implements Running {
   #toDriverError(thrown: unknown): unknown {
     const { config, origin } = this.#task, parameters = this.#parameters;
     const isWithheld = this.watcher.wasWithheld && findHoldfastError(thrown)?.executed === "no";
-    const error = isWithheld
+    const own = isWithheld
       ? cancelled()
-      : parameters?.refusalBehind(thrown) ?? toStatementError(thrown, config.limit.timeoutMs);
+      : parameters?.refusalBehind(thrown) ?? toPostgresError(thrown);
+    const error = this.#isLate ? asTimeout(own, config.limit.timeoutMs) : own;
     if (error === thrown || !(error instanceof Error)) return error;
     const values = parameters?.values.map(unwrapped), enumerable = Boolean(config.options.debug);
     error.stack += origin ?? "";

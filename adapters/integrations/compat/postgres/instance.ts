@@ -19,6 +19,7 @@ import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { isClient, MAX_TIMEOUT_MS, sessionOf } from "../../../shared/query-builders/session.ts";
 import { controlsTransaction, refuseSessionUse, timeoutOf } from "../statements.ts";
+import { destroyed } from "./cancellation.ts";
 import type { Config } from "./config.ts";
 import { Connections } from "./connections.ts";
 import { refusal, toPostgresError } from "./errors.ts";
@@ -30,6 +31,7 @@ import { PoolStats } from "./pool-stats.ts";
 import { secondsToMs } from "./server.ts";
 import type { Statement } from "./session-changes.ts";
 
+const ENDED_FIRST = "The timeout of sql.end() passed before this call had ended";
 const USE_SESSION = "Use sql.begin(), sql.reserve(), or the option max: 1";
 /** For the kinds of state to which `sql.begin()` is no answer. */
 const ADVICE: Readonly<Record<string, string>> = {
@@ -104,7 +106,12 @@ export class Instance implements Place {
     );
   }
 
-  /** Whether `db.transaction()` can serve: it has no timeout for a statement, and is not on the session of `max: 1`. */
+  /** The calls that wait for the one session of `max: 1`. */
+  get waitingForTurn(): number {
+    return this.#oneConnection()?.waiting ?? 0;
+  }
+
+  /** Whether `db.transaction()` can serve: it has no timeout for its COMMIT alone, and is not on the session of `max: 1`. */
   get hasOwnTransactions(): boolean {
     return this.config.options.max !== 1 && this.config.limit.timeoutMs === undefined;
   }
@@ -214,7 +221,7 @@ export class Instance implements Place {
     await this.#whenIdle(timeoutMs);
     const subscriptions = [...this.#subscriptions];
     const timeout = this.#running.size > 0 ? 0 : Infinity;
-    for (const reject of this.#running) reject(destroyed());
+    for (const reject of this.#running) reject(destroyed(ENDED_FIRST));
     this.#subscriptions.clear();
     await Promise.all([this.#closeClient(timeout), ...subscriptions.map((one) => one.unlisten())]);
   }
@@ -255,12 +262,9 @@ export class Instance implements Place {
   }
 
   #oneConnection(): OneConnection | undefined {
-    const { max, idle_timeout: idle, max_lifetime: lifetime } = this.config.options;
-    if (max !== 1 || !this.#db) return undefined;
+    if (this.config.options.max !== 1 || !this.#db) return undefined;
     const pools = poolsOf(this.#db);
-    if (!sessions.has(pools)) {
-      sessions.set(pools, new OneConnection(secondsToMs(idle || lifetime), this.config.limit));
-    }
+    if (!sessions.has(pools)) sessions.set(pools, new OneConnection(this.config));
     return sessions.get(pools);
   }
 
@@ -271,13 +275,4 @@ export class Instance implements Place {
     this.#clients?.giveBack(this.#db);
     this.#db = undefined;
   }
-}
-
-function destroyed(): Error {
-  const error = refusal(
-    "CONNECTION_DESTROYED",
-    "The timeout of sql.end() passed before this call had ended",
-  );
-  Object.assign(error.cause as object, { executed: "unknown" });
-  return error;
 }

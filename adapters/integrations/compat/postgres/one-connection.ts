@@ -9,7 +9,11 @@
 import { ClosedError, type ReservedConnection, type Session, UsageError } from "../../../../mod.ts";
 import { isPureRead } from "../../../../src/statement/classify.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
+import { pause } from "../../../shared/web/wait.ts";
 import { controlsTransaction, timeoutOf } from "../statements.ts";
+import type { Config } from "./config.ts";
+import { refusal } from "./errors.ts";
+import { secondsToMs } from "./server.ts";
 import type { Statement } from "./session-changes.ts";
 import type { Ask } from "./session-queries.ts";
 import { type Functions, SessionState } from "./session-state.ts";
@@ -47,8 +51,12 @@ const LOST_STATE =
   "or start a new session with sql`discard all`";
 
 export class OneConnection {
+  /** The calls whose turn has not come. */
+  waiting = 0;
   /** How long an unused connection is kept; 0: until its client is closed. */
   readonly #idleMs: number;
+  /** How long a call may wait for its turn; 0: no limit. */
+  readonly #queueMs: number;
   /** For its own statements. */
   readonly #limit: { readonly timeoutMs?: number };
   #connection: ReservedConnection | undefined;
@@ -67,8 +75,9 @@ export class OneConnection {
   /** If the last turns are reads: the turn before them. Reads need not wait for each other. */
   #beforeReads: Promise<unknown> | undefined;
 
-  constructor(idleMs: number, limit: { readonly timeoutMs?: number }) {
-    this.#idleMs = idleMs;
+  constructor({ options, limit }: Config) {
+    this.#idleMs = secondsToMs(options.idle_timeout || options.max_lifetime);
+    this.#queueMs = secondsToMs(options.queue_timeout);
     this.#limit = limit;
   }
 
@@ -165,10 +174,23 @@ export class OneConnection {
   #inTurn<T>(isRead: boolean, work: () => Promise<T>): Promise<T> {
     const last = this.#lastTurn;
     this.#beforeReads = isRead ? this.#beforeReads ?? last : undefined;
-    const result = (this.#beforeReads ?? last).then(work);
+    const result = this.#waitFor(this.#beforeReads ?? last).then(work);
     const next = () => this.#lookup?.then(() => last) ?? last;
     this.#lastTurn = result.then(next, next);
     return result;
+  }
+
+  #waitFor(turn: Promise<unknown>): Promise<unknown> {
+    this.waiting++;
+    if (!(this.#queueMs > 0)) return turn.then(() => this.waiting--);
+    return pause(this.#queueMs, undefined, turn).then((how) => {
+      this.waiting--;
+      if (how === "done") return;
+      throw refusal(
+        "QUEUE_TIMEOUT",
+        "No connection was free within queue_timeout, and nothing was sent",
+      );
+    });
   }
 
   async #onConnection<T>(

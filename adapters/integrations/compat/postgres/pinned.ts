@@ -59,7 +59,7 @@ export class Pinned {
     const parent = this.#parent, { config, connections } = parent, { sharing } = this;
     const { client: { plans }, onRefused } = holder["~statementOwner"];
     const host = holder["~transferHost"];
-    // A statement may have `query_timeout`, and on the application's client a session's timeout and a trace.
+    // A cancel for `query_timeout` is for one statement. On the application's client each has a timeout and a trace.
     const hasOwnLimits = parent.handle !== undefined || config.limit.timeoutMs !== undefined;
     if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
     const run: Place["run"] = (sent, work) => {

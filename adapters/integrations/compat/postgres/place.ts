@@ -26,7 +26,9 @@ export interface Sent {
 /** What the statements that have to share one connection know of each other. */
 export interface Sharing {
   /** Those that have not ended. */
-  readonly running: Set<{ cancel(): Promise<void> }>;
+  readonly running: Set<
+    { cancel(): Promise<void>; readonly goesOn?: Promise<unknown> | undefined }
+  >;
   /** The stream of the last COPY. */
   stream: Readable | Writable | undefined;
 }

@@ -174,6 +174,7 @@ export class Query extends Pending {
     const next = () => new Promise<Parameters<typeof handOver>[0]>((resolve) => handOver = resolve);
     let waiting = next();
     this.cursor(size, (rows) => new Promise((resume) => handOver([rows, resume])));
+    Object.assign(this.#mode.cursor as object, { isPulled: true }); // `cursor` has set it
     const ended = this.finally(() => handOver());
     ended.catch(() => {});
     for (let batch = await waiting; batch; batch = await waiting) {

@@ -15,7 +15,7 @@ import { Pinned } from "./pinned.ts";
 import type { Place } from "./place.ts";
 import { Result } from "./results.ts";
 import { tagOf } from "./tag.ts";
-import { withdrawable } from "./withdrawal.ts";
+import { withdrawable } from "./cancellation.ts";
 
 export function reserve(instance: Instance): Promise<unknown> {
   return withdrawable((onConnection) =>

@@ -39,6 +39,9 @@ export function rootTag(config: Config): Sql {
     largeObject: leftOut("largeObject()", "Use the functions lo_get() and lo_put()"),
   };
   const sql = Object.assign(tagOf(instance), members);
-  const stats = (): object => instance.stats.read();
+  function stats(): object {
+    const counts = instance.stats.read();
+    return { ...counts, waiting: counts.waiting + instance.waitingForTurn };
+  }
   return Object.defineProperties(sql, { stats: { get: stats } }) as never; // the types of rows are the caller's claim
 }

@@ -106,6 +106,10 @@ export class Scopes {
     const { errors } = scope, pinned = this.#pinned, sql = this.#tagOn(on, scope);
     try {
       const value = await resultOfWork(work(sql), on);
+      const { running } = pinned.sharing;
+      if (scope === this.#outermost && running.size > 0) {
+        await Promise.allSettled([...running].flatMap(({ goesOn }) => goesOn ?? []));
+      }
       if (scope.state === "open" && this.#isCopying) {
         throw refusal(
           "COPY_IN_PROGRESS",

@@ -14,10 +14,10 @@ import { stream } from "../../../../src/streaming/stream.ts";
 import type { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { directionOf } from "../../copy/statement.ts";
 import { refuseScript, timeoutOf } from "../statements.ts";
+import { cancelled } from "./cancellation.ts";
 import type { Config } from "./config.ts";
 import { replacesParsers, rowCorrection } from "./converters.ts";
 import { copyIn, copyOut, type CopyRequest } from "./copy-streams.ts";
-import { refusal } from "./errors.ts";
 import type { StatementValues } from "./parameters.ts";
 import type { Runner } from "./place.ts";
 import {
@@ -43,6 +43,8 @@ export interface Mode {
     readonly size: number;
     /** Whether `query_timeout` applies to the stream. In postgres.js it does for `forEach`, and not for a cursor. */
     readonly isLimited?: boolean;
+    /** Whether a loop decides when it goes on. */
+    readonly isPulled?: boolean;
     readonly visit: (rows: Result) => unknown;
   };
 }
@@ -51,11 +53,6 @@ export interface Request extends Readonly<Mode>, CopyRequest {
   readonly watcher: StatementWatcher;
   readonly parameters: StatementValues;
   readonly config: Config;
-}
-
-/** The error of a statement that was cancelled without the server's help. */
-export function cancelled(): Error {
-  return refusal("57014", "canceling statement due to user request");
 }
 
 /** What runs in place of a statement that is only described: a read, whatever that statement does. */
@@ -72,7 +69,7 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
   if (cursor && isPureRead(plan.classification) && plan.classification.statements === 1) {
     return await streamTo(on, request, cursor);
   }
-  const options = optionsOf(on, request, config.limit);
+  const options = optionsOf(on, request);
   const all = isScript
     ? await runScript(on, request)
     : [await on.query(plan.text, values, options)];
@@ -90,15 +87,15 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
 
 async function describe(on: Runner, request: Request): Promise<object> {
   const { plan, config, watcher } = request;
-  const options = optionsOf(on, request, config.limit);
   // A replica may not have the table yet that a write is for.
-  await on.query(plan.text, [], "reserve" in on ? Object.assign(options, PRIMARY) : options);
+  await on.query(
+    plan.text,
+    [],
+    optionsOf(on, request, "reserve" in on ? { readPreference: "primary" } : {}),
+  );
   const { text, types, fields } = watcher.description;
-  const columns = fields.length > 0 ? columnsOf(fields, config, "raw") : undefined;
-  return { name: "", string: text, types: [...types], columns };
+  return { name: "", string: text, types: [...types], columns: columnsOf(fields, config, "raw") };
 }
-
-const PRIMARY = { readPreference: "primary" };
 
 /** The options of a call. Its getters are no keys, which a call would refuse as unknown. */
 class CallOptions {
@@ -122,10 +119,10 @@ class CallOptions {
   }
 }
 
-function optionsOf(on: Runner, request: Request, more: object): CallOptions {
+function optionsOf(on: Runner, request: Request, more?: object): CallOptions {
   const { config, form, watcher } = request;
   const options = Object.assign(new CallOptions(watcher, formatOf(request)), more);
-  if ("reserve" in on) options.timeoutMs ??= timeoutOf(on);
+  if ("reserve" in on) options.timeoutMs = timeoutOf(on);
   if (form === "raw") options.raw = true;
   else if (needsLists(config, form)) options.rowMode = "array";
   return options;
@@ -144,7 +141,7 @@ function formatOf({ parameters, config, form }: Request): ValueFormat | undefine
 
 /** A transaction returns only the last result of a script. Single statements do the same there. */
 function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
-  const { text } = request.plan, options = optionsOf(on, request, request.config.limit);
+  const { text } = request.plan, options = optionsOf(on, request);
   if ("script" in on) return on.script(text, options);
   return Promise.all(statementTexts(text, "postgres").map((one) => on.query(one, [], options)));
 }
@@ -152,7 +149,7 @@ function runScript(on: Runner, request: Request): Promise<HoldfastResult[]> {
 async function streamTo(
   on: Runner,
   request: Request,
-  { size, isLimited, visit }: NonNullable<Mode["cursor"]>,
+  { size, visit }: NonNullable<Mode["cursor"]>,
 ): Promise<Result> {
   const { plan, parameters, config, form, watcher } = request;
   let columns: Column[] = [], count = 0;
@@ -172,7 +169,7 @@ async function streamTo(
       host,
       plan.text,
       parameters.values,
-      optionsOf(on, request, { idleTimeoutMs: 0, ...isLimited && config.limit }),
+      optionsOf(on, request, { idleTimeoutMs: 0 }),
     )
   ) {
     count++;

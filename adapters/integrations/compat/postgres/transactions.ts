@@ -17,7 +17,7 @@ import type { Instance } from "./instance.ts";
 import { whenLost } from "./one-connection.ts";
 import { Pinned } from "./pinned.ts";
 import { modeOf, type Outcome, type Run, Scopes, type Work, workOf } from "./scopes.ts";
-import { withdrawable } from "./withdrawal.ts";
+import { withdrawable } from "./cancellation.ts";
 
 /** The modes that `db.transaction()` has options for. */
 const USUAL_MODE =

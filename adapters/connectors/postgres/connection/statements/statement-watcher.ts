@@ -5,6 +5,7 @@
  * @module
  */
 
+import { Failure } from "../../../../../src/model/failure.ts";
 import type { Field } from "../../../../../src/model/result.ts";
 import type { BoundText } from "../../../../../src/model/transaction.ts";
 import type { StatementHook } from "../../../../../src/model/transfer.ts";
@@ -78,45 +79,54 @@ export class StatementWatcher implements StatementHook {
 
   /**
    * Sends cancel requests until the statement has ended: the server ignores one that arrives before it starts. Its caller
-   * gets the server's own answer, which may be a success. After `timeoutMs` the connection is closed.
+   * gets the server's own answer, which may be a success.
    *
+   * @param onUnanswered called if `timeoutMs` passes first. The connection is closed then.
    * @returns when the first request has been passed on. Never rejects.
    */
-  cancel(timeoutMs: number): Promise<void> {
+  cancel(timeoutMs: number, onUnanswered: () => void): Promise<void> {
     this.isCancelled = true;
     const { pipeline } = this;
+    if (!pipeline) return Promise.resolve();
     return new Promise((onSent) => {
-      if (pipeline) void this.#interrupt(pipeline, timeoutMs, onSent).then(onSent);
-      else onSent();
+      void this.#interrupt(pipeline, timeoutMs, onSent).then((hasEnded) => {
+        onSent();
+        if (hasEnded) return;
+        onUnanswered();
+        pipeline.destroy();
+      });
     });
   }
 
-  async #interrupt(pipeline: Pipeline, timeoutMs: number, onSent: () => void): Promise<void> {
-    const own = requestsOf(pipeline).find((one) => this.#runsIn(one));
-    const isRunning = (): boolean => requestsOf(pipeline).some((one) => this.#runsIn(one));
+  async #interrupt(pipeline: Pipeline, timeoutMs: number, onSent: () => void): Promise<boolean> {
     const deadlineAt = performance.now() + timeoutMs;
-    for (let sent = 1; isRunning(); sent++) {
+    for (let sent = 1; requestsOf(pipeline).some((one) => this.#runsIn(one)); sent++) {
       const leftMs = deadlineAt - performance.now(), { key } = pipeline.status;
-      if (leftMs <= 0) return pipeline.destroy();
+      if (leftMs <= 0) return false;
       // Hyperdrive has no key, and a login has none yet.
       if (key) {
-        for (const other of requestsOf(pipeline)) other.isBesideCancel = other !== own;
-        const passed = pipeline.parts.interrupt(key, leftMs).catch(() => {
-          // A request that is still on its way could hit any later statement.
-          if (performance.now() >= deadlineAt - 1) pipeline.destroy();
-        });
+        for (const one of requestsOf(pipeline)) one.isBesideCancel = !this.#runsIn(one);
         // While the answer is unread, the connection takes no further statement that the request could hit.
+        const { promise: passed, resolve: resume } = Promise.withResolvers<void>();
         pipeline.pause({ drained: () => passed });
-        await passed;
+        const isLate = await pipeline.parts.interrupt(key, leftMs).then(() => false, isTimeout);
+        if (isLate) return false;
+        resume();
         onSent();
       }
       await pause(Math.min(leftMs, backoffMs(sent, Math.random(), RESENDS)));
     }
+    return true;
   }
 
   #runsIn({ steps, next, end }: Request): boolean {
     return steps.slice(next, end).some(({ options }) => options.watcher === this);
   }
+}
+
+/** Such a request may still arrive. After any other failure none is on its way. */
+function isTimeout(failure: unknown): boolean {
+  return failure instanceof Failure && failure.code === "CONNECT_TIMEOUT";
 }
 
 function requestsOf({ first }: Pipeline): Request[] {
