@@ -10,6 +10,7 @@ import type { Handle } from "../../../../src/lazy-sql.ts";
 import { StatementWatcher } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { CANCEL_LIMIT_MS } from "../../../shared/postgres/protocol/cancel-request.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
+import { toMs } from "../../../shared/query-builders/session.ts";
 import { asTimeout, cancelled, unanswered } from "./cancellation.ts";
 import type { Config } from "./config.ts";
 import { refusal, toPostgresError } from "./errors.ts";
@@ -61,6 +62,7 @@ export class Execution implements Running {
   #stream: Readable | Writable | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isLate = false;
+  #giveUpMs: number | undefined;
   /** Whether it is a cursor that may have begun a transaction, which has to end before its caller goes on. */
   #holdsConnection = false;
 
@@ -102,18 +104,22 @@ export class Execution implements Running {
     if (stream && !(stream instanceof Writable && stream.writableEnded)) {
       return void stream.destroy(cancelled());
     }
-    const { cancel_timeout: given } = this.#task.config.options as { cancel_timeout?: number };
-    const timeoutMs = given === undefined ? defaultMs : secondsToMs(given || Infinity);
-    const asked = watcher.cancel(timeoutMs, () => this.#fail(unanswered()));
+    const asked = watcher.cancel(this.#cancelTimeoutMs ?? defaultMs, () => this.#fail(unanswered()));
     // It still waits for a connection or for its turn, and the driver will not send it then.
     if (!watcher.pipeline && !this.#holdsConnection) this.#fail(cancelled());
     await asked;
+  }
+
+  get #cancelTimeoutMs(): number | undefined {
+    const { cancel_timeout: given } = this.#task.config.options as { cancel_timeout?: number };
+    return given === undefined ? undefined : secondsToMs(given || Infinity);
   }
 
   /** `query_timeout` counts from the start. As in postgres.js, it does not apply to a cursor or a COPY. */
   #startTimer(): void {
     const { config: { limit: { timeoutMs } }, mode: { cursor } } = this.#task;
     if (timeoutMs === undefined || cursor && !cursor.isLimited) return;
+    this.#giveUpMs = toMs(timeoutMs + (this.#cancelTimeoutMs ?? 0) + 2 * CANCEL_LIMIT_MS);
     this.#timer = setTimeout(() => {
       this.#isLate = !this.watcher.isCancelled;
       void this.#cancel(CANCEL_LIMIT_MS);
@@ -142,7 +148,7 @@ export class Execution implements Running {
         if (watcher.isCancelled) return Promise.reject(cancelled());
         if ("notifications" in on) place.connections.forwardNotifications(on);
         this.#holdsConnection = mode.cursor !== undefined && "notifications" in on;
-        return send(on, { ...mode, plan, parameters, config, watcher, onStream });
+        return send(on, { ...mode, plan, parameters, config, watcher, onStream, giveUpMs: this.#giveUpMs });
       },
       caller,
     );

@@ -51,6 +51,8 @@ export interface Mode {
 
 export interface Request extends Readonly<Mode>, CopyRequest {
   readonly watcher: StatementWatcher;
+  /** With `query_timeout`: ends a call that still waits for a server when its caller has long been answered. */
+  readonly giveUpMs: number | undefined;
   readonly parameters: StatementValues;
   readonly config: Config;
 }
@@ -122,7 +124,7 @@ class CallOptions {
 function optionsOf(on: Runner, request: Request, more?: object): CallOptions {
   const { config, form, watcher } = request;
   const options = Object.assign(new CallOptions(watcher, formatOf(request)), more);
-  if ("reserve" in on) options.timeoutMs = timeoutOf(on);
+  if ("reserve" in on) options.timeoutMs = request.giveUpMs ?? timeoutOf(on);
   if (form === "raw") options.raw = true;
   else if (needsLists(config, form)) options.rowMode = "array";
   return options;

@@ -7,12 +7,15 @@ import postgres, {
   type Sql,
 } from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
-import { type Cluster, startCluster, until } from "../../../support/cluster/mod.ts";
+import { type Cluster, startCluster, startPooler, until, whyNoPooler } from "../../../support/cluster/mod.ts";
 
 const SCHEMA = `
   create table notes (id int primary key, text text);
   create sequence numbers;
   create function set_tenant(name text) returns text language sql as $$ select set_config('app.tenant', name, false) $$`;
+
+export type Way = "a pool" | "max: 1" | "a client" | "PgBouncer";
+export const WAYS: readonly Way[] = ["a pool", "max: 1", "a client", ...whyNoPooler() ? [] : ["PgBouncer" as const]];
 
 /** Create it inside `describe`. */
 export class TestServer {
@@ -20,9 +23,9 @@ export class TestServer {
   url = "";
   #count = 0;
 
-  constructor(replicas: number) {
+  constructor(replicas: number, settings: Record<string, string> = {}) {
     beforeAll(async () => {
-      this.cluster = await startCluster({ replicas, auth: "scram-sha-256" });
+      this.cluster = await startCluster({ replicas, settings, auth: "scram-sha-256" });
       this.url = this.cluster.primary.url();
       await this.cluster.primary.migrate(SCHEMA);
       await this.cluster.waitCaughtUp();
@@ -48,6 +51,19 @@ export class TestServer {
     const sql = postgres(target, options);
     onTestFinished(() => sql.end({ timeout: 0 }));
     return sql;
+  };
+
+  /** The ids in `notes`. */
+  readonly stored = async (): Promise<unknown[]> =>
+    (await this.cluster.primary.query("select id from notes order by id")).map(({ id }) => id);
+
+  /** A tag on each kind of target that has code of its own. */
+  readonly openOn = async (way: Way, options: Options = {}): Promise<Sql> => {
+    if (way === "a client") return this.open({}, this.client(this.url));
+    if (way !== "PgBouncer") return this.open({ max: way === "max: 1" ? 1 : 10, ...options });
+    const pooler = await startPooler(this.cluster, { mode: "transaction", size: 2 });
+    onTestFinished(() => pooler[Symbol.asyncDispose]());
+    return this.open(options, pooler.url());
   };
 
   readonly client = (...given: Parameters<typeof connect>): Holdfast => {

@@ -29,9 +29,7 @@ async function outcomes(all: readonly PromiseLike<{ count: number }>[]): Promise
 }
 
 describe.skipIf(whyNoCluster())("statements that start together", () => {
-  const server = new TestServer(1), { named, open, terminate, sleeps } = server;
-  const stored = async () =>
-    (await server.cluster.primary.query("select id from notes order by id")).map(({ id }) => id);
+  const server = new TestServer(1), { named, open, stored, terminate, sleeps } = server;
   beforeEach(async () => void await server.cluster.primary.query("delete from notes"));
 
   async function urlVia(way: string): Promise<string> {

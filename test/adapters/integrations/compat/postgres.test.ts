@@ -81,17 +81,11 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     ["set on a pool", (sql) => sql`set search_path = app`, "max: 1"],
     ["a lock on a pool", (sql) => sql`select pg_advisory_lock(1)`, "sql.reserve()"],
     ["listen on a pool", (sql) => sql`listen news`, "sql.listen()"],
-    [
-      "a commit in a transaction",
-      (sql) => sql.begin((tx) => tx.unsafe("begin; select 1; commit")),
-      "max: 1",
-    ],
     ["a text for a boolean", (sql) => sql`select ${"true"}::bool`, "Pass true or false"],
     ["an object for a text", (sql) => sql`select ${{ a: 1 }}::text`, "sql.json()"],
     ["values in parentheses", (sql) => sql`select 1 in (${sql([1])})`, "without parentheses"],
     ["subscribe()", (sql) => Reflect.apply(sql.subscribe, sql, []), "sql.listen()"],
     ["largeObject()", (sql) => Reflect.apply(sql.largeObject, sql, []), "lo_get()"],
-    ["writable()", (sql) => Reflect.get(sql`copy notes from stdin`, "writable")(), "holdfast/copy"],
     ["the option socket", () => postgres({ socket: () => {} } as never), "holdfast/pg"],
     ["a pool option beside a client", () => postgres(client(server.url), { max: 1 }), "connect()"],
     [

@@ -23,7 +23,13 @@ export async function postgresProgram(sql: Sql): Promise<object> {
     tx`insert into items values (${id}, 0)`,
   ]).catch(describeError);
   const stored = await sql`select n from items where id = ${id}`;
-  return { row: { ...row, at: row?.["at"].getTime() }, committed, error, stored };
+  const { types, columns } = await sql`select n from items where id = ${id}`.describe();
+  const described = [types, columns.map(({ name }) => name)];
+  const copy = await sql.unsafe(`copy (select n from items where id = '${id}') to stdout`).readable();
+  let copied = "";
+  for await (const line of copy) copied += line;
+  const at = row?.["at"].getTime();
+  return { row: { ...row, at }, committed, error, stored, described, copied };
 }
 
 /** The same with Neon's tag. */
