@@ -6,7 +6,13 @@
  * @module
  */
 
-import { type ErrorFacts, hasRpcBrand, HoldfastError, isLocalError } from "./model/error.ts";
+import {
+  type ErrorFacts,
+  hasRpcBrand,
+  HoldfastError,
+  isLocalError,
+  ORIGINAL_ERROR,
+} from "./model/error.ts";
 import type { ServerReport } from "./model/failure.ts";
 import { describeProblem } from "./model/describe-problem.ts";
 
@@ -47,9 +53,17 @@ export function isHoldfastError(value: unknown): boolean {
 /** The longest chain of causes that is searched, because a chain may be circular (our choice). */
 const MAX_CAUSES = 32;
 
+/** Where an error may hold another. */
+interface Wrapper {
+  readonly [ORIGINAL_ERROR]?: () => unknown;
+  readonly cause?: unknown;
+  /** TypeORM's name for the cause. */
+  readonly driverError?: unknown;
+}
+
 /**
- * Returns the holdfast error that was thrown, or the first one among the causes of what was thrown: Drizzle and
- * `holdfast/pg` wrap it in errors of their own. `undefined`: there is none.
+ * Returns the holdfast error that was thrown, the one that an error of a drop-in such as `holdfast/pg` stands for, or
+ * the first of these among the causes of what was thrown, where Drizzle puts it. `undefined`: there is none.
  *
  * For a statement on a connection that was already lost, it returns the error of that loss. An ORM throws the error of
  * its ROLLBACK, which hides that the COMMIT before it may have succeeded.
@@ -58,12 +72,13 @@ export function findHoldfastError(thrown: unknown): AnyHoldfastError | undefined
   let found: HoldfastError | undefined;
   let error = thrown;
   for (let depth = 0; depth <= MAX_CAUSES; depth++) {
-    if (isHoldfastError(error)) {
+    if (typeof error !== "object" || error === null) break;
+    const wrapper: Wrapper = error, original = wrapper[ORIGINAL_ERROR]?.();
+    if (!original && isHoldfastError(error)) {
       if (error.code !== "CLOSED" || error.executed !== "no") return error;
       found = error;
     }
-    if (typeof error !== "object" || error === null || !("cause" in error)) break;
-    error = error.cause;
+    error = original ?? wrapper.cause ?? wrapper.driverError;
   }
   return found;
 }

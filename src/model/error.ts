@@ -18,6 +18,12 @@ const BRAND: unique symbol = Symbol.for("holdfast.error") as never;
  */
 const RPC_BRAND = "isHoldfastError";
 
+/**
+ * On the error of a drop-in, the key of a function that returns holdfast's error. As a field, that would be printed
+ * with the hidden properties.
+ */
+export const ORIGINAL_ERROR: unique symbol = Symbol.for("holdfast.original");
+
 /** All error codes. They are stable across versions. */
 export type ErrorCode =
   | "OPTION"

@@ -34,7 +34,7 @@ export interface HoldfastPgOptions {
   readonly prepare?: boolean;
   /**
    * Whether to replace parameter values with `$1` or `…` in an error's `message`, `detail`, `hint` and `where`. The
-   * error's `cause` is always redacted.
+   * error that `findHoldfastError` returns is always redacted.
    * @default {false}
    */
   readonly redactErrors?: boolean;

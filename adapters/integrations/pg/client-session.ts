@@ -18,6 +18,7 @@ import type { RawRow, Result } from "../../../src/model/result.ts";
 import type { Connection, TransactionState } from "../../../src/ports/connector.ts";
 import { hasEffects } from "../../../src/statement/session/code.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
+import { withHoldfastError } from "../../shared/query-builders/driver-error.ts";
 import {
   ClientCancel,
   type ReleaseAction,
@@ -480,7 +481,7 @@ export class ClientSession implements HoldingClient {
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) {
       // The exact message of `pg`.
-      return new Error("Query read timeout", { cause: error });
+      return withHoldfastError(new Error("Query read timeout"), error);
     }
     const thrown: Error & { position?: string } = toPgError(
       error,

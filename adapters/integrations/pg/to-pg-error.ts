@@ -12,6 +12,7 @@ import {
   UnavailableError,
 } from "../../../src/errors.ts";
 import { Failure } from "../../../src/model/failure.ts";
+import { withHoldfastError, withoutCause } from "../../shared/query-builders/driver-error.ts";
 import { type PartialServerReport, pgFields } from "../../shared/query-builders/pg-fields.ts";
 
 /** What the errors of a driver are made of. */
@@ -25,8 +26,8 @@ export interface DriverErrors {
 export const LOST = "Connection terminated unexpectedly";
 
 /**
- * Converts a holdfast error with an SQLSTATE or a network code to the equivalent `pg` error, with the original as its
- * `cause`. Other errors are returned unchanged.
+ * Converts a holdfast error with an SQLSTATE or a network code to the equivalent `pg` error, in which
+ * `findHoldfastError` finds it. Other errors keep their class.
  *
  * @param failures the server's reports, including the values that were redacted from the holdfast error
  */
@@ -38,7 +39,9 @@ export function toPgError(
 ): Error {
   if (!isHoldfastError(error)) return error instanceof Error ? error : new Error(String(error));
   if (error.sqlState === undefined) {
-    return error.networkCode === undefined ? error : systemError(error, error.networkCode, driver);
+    return error.networkCode === undefined
+      ? withoutCause(error)
+      : systemError(error, error.networkCode, driver);
   }
   const reported = failures.findLast(({ code }) => code === error.sqlState);
   const isUnredacted = reported !== undefined && !redacts;
@@ -50,11 +53,11 @@ export function toPgError(
 /** Returns the error with which the server ended an idle session, or `undefined` if the server sent no error. */
 export function toFatalError(
   failure: Failure | undefined,
-  cause: Error,
+  original: Error,
   driver: Pick<DriverErrors, "DatabaseError">,
 ): Error | undefined {
   if (failure?.origin !== "server") return undefined;
-  return databaseError(failure, cause, driver);
+  return databaseError(failure, original, driver);
 }
 
 /** Converts the failure of a connection that holdfast's core does not manage. */
@@ -77,11 +80,12 @@ function databaseError(
   { message, code, report }: Pick<Failure, "message" | "code"> & {
     readonly report?: PartialServerReport | undefined;
   },
-  cause: Error,
+  original: Error,
   { DatabaseError }: Pick<DriverErrors, "DatabaseError">,
 ): Error {
   const error = new DatabaseError(message, message.length, "error");
-  return Object.assign(error, pgFields({ severity: "ERROR", ...report }, code), { cause });
+  Object.assign(error, pgFields({ severity: "ERROR", ...report }, code));
+  return withHoldfastError(error, original);
 }
 
 export function isUsageError(error: unknown): boolean {
@@ -117,7 +121,7 @@ const SYSTEM_CODES: ReadonlyMap<string, string> = new Map([
 function systemError(error: HoldfastError, networkCode: string, { errno }: DriverErrors): Error {
   const code = SYSTEM_CODES.get(networkCode) ?? networkCode;
   const number = errno[code];
-  return Object.assign(new Error(error.message, { cause: error }), {
+  return Object.assign(withHoldfastError(new Error(error.message), error), {
     code,
     ...(number === undefined ? undefined : { errno: -number }),
     syscall: error.attempts === 0 || code === "ECONNREFUSED" ? "connect" : "read",

@@ -9,6 +9,7 @@ import { type Connector, type Holdfast, OptionError, UsageError } from "../../..
 import { messageOf } from "../../../../src/model/failure.ts";
 import { connect, neon, type NeonConnector } from "../../../connectors/neon/mod.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
+import { withHoldfastError } from "../../../shared/query-builders/driver-error.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
 import { neonConfig } from "./config.ts";
 import { refuseUrlSettings } from "./dropped-options.ts";
@@ -52,8 +53,9 @@ export async function clientOf(
   isCacheable: boolean,
 ): Promise<[Holdfast, KnownAddress]> {
   const url = await urlOf(options);
-  const token = await resolve(options.authToken).catch((cause: unknown) => {
-    throw new NeonDbError(`Error getting auth token: ${messageOf(cause)}`, { cause });
+  const token = await resolve(options.authToken).catch((thrown: unknown) => {
+    const error = new NeonDbError(`Error getting auth token: ${messageOf(thrown)}`);
+    throw withHoldfastError(error, thrown);
   });
   if (options.authToken !== undefined && !token) {
     throw new UsageError(

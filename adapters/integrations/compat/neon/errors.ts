@@ -1,12 +1,13 @@
 /**
- * Errors in the form of Neon's driver. holdfast's error is their `cause`.
+ * Errors in the form of Neon's driver.
  *
  * @module
  */
 
 // oxlint-disable typescript/no-unsafe-declaration-merging -- `toNeonError` assigns the fields
 
-import { isHoldfastError } from "../../../../mod.ts";
+import { type HoldfastError, isHoldfastError } from "../../../../mod.ts";
+import { withHoldfastError, withoutCause } from "../../../shared/query-builders/driver-error.ts";
 import { type PgErrorFields, pgFields } from "../../../shared/query-builders/pg-fields.ts";
 import { serverErrorOf } from "../statements.ts";
 
@@ -23,7 +24,8 @@ export class NeonDbError extends Error {
 
 /** The mistakes of a program, and what its own functions throw, stay as they are. */
 export function toNeonError(error: unknown): unknown {
-  if (!isHoldfastError(error) || ["USAGE", "OPTION"].includes(error.code)) return error;
+  if (!isHoldfastError(error)) return error;
+  if (["USAGE", "OPTION"].includes(error.code)) return withoutCause(error);
   const ofServer = serverErrorOf(error);
   const isUnanswered = ofServer === undefined &&
     !["QUERY", "PARAMETER", "NO_ENDPOINT"].includes(error.code);
@@ -32,8 +34,17 @@ export function toNeonError(error: unknown): unknown {
       error.code === "ABORTED" ? String(error.cause) : error.message
     }`
     : (ofServer ?? error).message;
-  return Object.assign(new NeonDbError(message, { cause: error }), {
+  return Object.assign(withHoldfastError(new NeonDbError(message), error), {
     ...pgFields(ofServer ?? {}, ofServer?.code),
-    sourceError: isUnanswered ? error.cause ?? error : undefined,
+    sourceError: isUnanswered ? sourceOf(error) : undefined,
   });
+}
+
+/** What Node's `fetch` would have thrown. */
+function sourceOf(error: HoldfastError): unknown {
+  const { code, cause, networkCode } = error;
+  if (code === "ABORTED" && cause !== undefined) return cause;
+  const source = new Error((cause instanceof Error ? cause : error).message);
+  if (networkCode === undefined) return source;
+  return new TypeError("fetch failed", { cause: Object.assign(source, { code: networkCode }) });
 }

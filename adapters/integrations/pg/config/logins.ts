@@ -19,6 +19,7 @@ import { constants } from "node:os";
 import pg from "pg";
 import type { Answer } from "../../../../src/model/result.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../../src/ports/connector.ts";
+import { withHoldfastError } from "../../../shared/query-builders/driver-error.ts";
 import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { Logins } from "../../../connectors/postgres/connector/logins.ts";
 import { LOST, toFatalError } from "../to-pg-error.ts";
@@ -280,17 +281,17 @@ const MESSAGES: Readonly<Record<string, string>> = {
   ERR_TLS_NOT_OFFERED: "The server does not support SSL connections",
 };
 
-/** The error of `pg`. Its `cause` is a holdfast error, as it is once the client has connected. */
+/** The error of `pg`. It stands for a holdfast error, as it does once the client has connected. */
 function toConnectError(failure: Failure, { host, port }: Resolved): Error {
   const { code = "" } = failure;
-  const cause = new UnavailableError(failure.message, {
+  const original = new UnavailableError(failure.message, {
     ...detailsOfFailure(failure),
     kind: classifyFailure(failure, "postgres").kind,
     attempts: 1,
     cause: failure,
   });
   const error = (message: string, fields?: object): Error =>
-    Object.assign(new Error(message, { cause }), fields);
+    Object.assign(withHoldfastError(new Error(message), original), fields);
   if (MESSAGES[code] !== undefined) return error(MESSAGES[code]);
   if (code === "ENOTFOUND" || code === "EAI_AGAIN") {
     // These are libuv's numbers. Prisma's adapter requires `errno` and `syscall`.
@@ -312,7 +313,7 @@ function toConnectError(failure: Failure, { host, port }: Resolved): Error {
   }
   // The driver's message for a TLS error recommends options that a configuration of `pg` does not have.
   const message = tlsMessages.get(failure) ?? failure.message;
-  return toFatalError(failure, cause, pg) ?? error(message, { code: failure.code });
+  return toFatalError(failure, original, pg) ?? error(message, { code: failure.code });
 }
 
 /**

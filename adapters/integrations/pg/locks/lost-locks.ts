@@ -6,7 +6,7 @@
  * @module
  */
 
-import { isHoldfastError } from "../../../../src/errors.ts";
+import { withHoldfastError } from "../../../shared/query-builders/driver-error.ts";
 
 const LOCKS_LOST =
   "That closed the client's connection, so its advisory locks and LISTENs have ended. Stop the work that relies on " +
@@ -55,9 +55,8 @@ export class LostLocks {
   }
 }
 
-/** As in the other errors of `holdfast/pg`, the `cause` is holdfast's, which says whether the statement ran. */
+/** As for the other errors of `holdfast/pg`, `findHoldfastError` says whether the statement ran. */
 function locksLost(thrown: Error): Error {
-  const cause = isHoldfastError(thrown) ? thrown : thrown.cause ?? thrown;
-  const error = new Error(`${thrown.message.replace(/\.$/, "")}. ${LOCKS_LOST}`, { cause });
-  return Object.assign(error, { code: "LOCKS_LOST" });
+  const error = new Error(`${thrown.message.replace(/\.$/, "")}. ${LOCKS_LOST}`);
+  return Object.assign(withHoldfastError(error, thrown), { code: "LOCKS_LOST" });
 }

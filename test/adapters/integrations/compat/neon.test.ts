@@ -66,10 +66,21 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/neon ${whyNoCluster() ?? ""}`, 
       ++refusals > maxRefusals
         ? fetch(to, init)
         : Promise.reject(new TypeError("fetch failed", { cause }));
-    expect((await failureOf(neon(url)`select 1`)).message).toContain("set buffer: {}");
+    const refused = await failureOf(neon(url)`select 1`);
+    expect(refused.message).toContain("set buffer: {}");
+    expect(refused).not.toHaveProperty("cause");
+    expect(refused.sourceError).toMatchObject({ name: "TypeError", cause: { code: cause.code } });
     maxRefusals = 2 * refusals + 1;
     const sql = neon(url, { buffer: { windowMs: 29_000 } });
     expect(await sql`insert into notes values (4) returning id`).toEqual([{ id: 4 }]);
+  });
+
+  test("as with the driver, the errors of the server and of a token have no cause", async () => {
+    const ofServer = await failureOf(neon(url)`select wrong`);
+    expect(findHoldfastError(ofServer)?.sqlState).toBe("42703");
+    const authToken = () => Promise.reject(new Error("no token"));
+    const ofToken = await failureOf(neon(url, { authToken })`select 1`);
+    for (const error of [ofServer, ofToken]) expect(error).not.toHaveProperty("cause");
   });
 
   test("an invalid fetchEndpoint is named as the application has written it", async () => {

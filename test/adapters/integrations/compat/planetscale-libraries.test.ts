@@ -8,7 +8,7 @@ import process from "node:process";
 import { build } from "esbuild";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { Client, createFetch } from "../../../../adapters/integrations/compat/planetscale/mod.ts";
-import { findHoldfastError, isHoldfastError } from "../../../../mod.ts";
+import { findHoldfastError } from "../../../../mod.ts";
 import { ROOT, run } from "../../../../scripts/step.ts";
 import { until } from "../../../support/cluster/wait.ts";
 import { startWorkerd } from "../../../system/workerd/workerd.ts";
@@ -19,9 +19,9 @@ import { LIBRARIES, type Library, type Open, SCHEMA } from "./planetscale-progra
 const missing = whyNoMysql();
 if (missing) console.error(missing);
 
-/** The messages of an error and of its causes, up to holdfast's. */
+/** The messages of an error and of its causes. */
 function messagesOf(error: unknown): string[] {
-  if (!(error instanceof Error) || isHoldfastError(error)) return [];
+  if (!(error instanceof Error)) return [];
   return [error.message, ...messagesOf(error.cause)];
 }
 

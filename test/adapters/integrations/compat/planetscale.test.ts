@@ -18,6 +18,7 @@ import {
   REFUSALS,
   TRANSACTION_POOL_FULL,
 } from "../../connectors/planetscale/vttablet.ts";
+import { causesOf } from "./statements.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -177,7 +178,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
         }],
         ["a lost response", { kind: "drop", afterBytes: 0 }],
       ] as const,
-    )("%s is the driver's error, with holdfast's as its cause", async (_, fault) => {
+    )("%s is the driver's error, in which holdfast's is found", async (_, fault) => {
       const program: Program = async (client) => {
         ground.double.fault(fault);
         return await client.execute(INSERT);
@@ -185,7 +186,14 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       expect((await run(program, make())).outcome)
         .toEqual((await run(program, [driver, config()])).outcome);
       ground.double.fault(fault);
-      expect(findHoldfastError(await errorOf(connect().execute(INSERT)))?.executed)
+      const real = await errorOf(driver.connect(config()).execute(INSERT));
+      ground.double.fault(fault);
+      const own = await errorOf(connect().execute(INSERT));
+      const [ownCauses, realCauses] = [own, real].map((error) =>
+        causesOf(error).map(({ name, code }) => [name, code])
+      );
+      expect(ownCauses).toEqual(realCauses);
+      expect(findHoldfastError(own)?.executed)
         .toBe(fault.kind === "answer" && fault.status === 401 ? "no" : "unknown");
     });
 

@@ -30,7 +30,9 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
         detail: "Key (id)=(987654) already exists.",
       });
       expect(findHoldfastError(duplicate)).toMatchObject({ code: "QUERY", executed: "no" });
-      expect(inspect(duplicate.cause, { showHidden: true, depth: 9 })).not.toContain("987654");
+      expect(inspect(findHoldfastError(duplicate), { showHidden: true, depth: 9 })).not.toContain(
+        "987654",
+      );
       const interrupted = failureOf(sql`insert into notes select 5, pg_sleep(60)::text`);
       await sleeps();
       await terminate();

@@ -56,3 +56,8 @@ export function serverError(error: Error): object {
 export function failureOf(work: PromiseLike<unknown>): PromiseLike<any> {
   return work.then(() => expect.unreachable(), (error: unknown) => error);
 }
+
+/** An error and the chain of its causes. */
+export function causesOf(error: unknown): (Error & { readonly code?: unknown })[] {
+  return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+}

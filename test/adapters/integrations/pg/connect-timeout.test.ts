@@ -6,7 +6,7 @@ import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { startProxy } from "../../../support/cluster/proxy.ts";
 import { until } from "../../../support/cluster/wait.ts";
-import { ground, valueOf } from "./ground.ts";
+import { ground, valueOf, withOriginal } from "./ground.ts";
 
 const the = ground("create table written (n int)");
 const LIMIT = { connectionTimeoutMillis: 700 };
@@ -70,7 +70,10 @@ describe.each(
       await proxy.resetOpen();
       // A round trip, in which the client notices that.
       await the.other.query("select 1");
-      await expect(caller.query(text)).rejects.toMatchObject({ code, cause: { executed: "no" } });
+      await expect(caller.query(text).catch(withOriginal)).resolves.toMatchObject({
+        code,
+        original: { executed: "no" },
+      });
     });
   });
 });

@@ -4,7 +4,12 @@ import pg from "pg";
 import { afterAll, afterEach, beforeAll } from "vitest";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../../../adapters/integrations/pg/mod.ts";
-import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../../../mod.ts";
+import {
+  createHoldfast,
+  findHoldfastError,
+  type Holdfast,
+  type HoldfastOptions,
+} from "../../../../mod.ts";
 import { type Cluster, startCluster } from "../../../support/cluster/mod.ts";
 
 export interface Ground {
@@ -78,4 +83,9 @@ export async function valueOf(
   values: unknown[] = [],
 ): Promise<unknown> {
   return (await on.query({ text, values, rowMode: "array" })).rows[0]?.[0];
+}
+
+/** The fields of an error, with holdfast's error as `original`. */
+export function withOriginal(error: Error): object {
+  return { ...error as object, message: error.message, original: findHoldfastError(error) };
 }

@@ -7,7 +7,7 @@ import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { ROOT, run } from "../../../../scripts/step.ts";
 import { startProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
-import { ground } from "./ground.ts";
+import { ground, withOriginal } from "./ground, withOriginal.ts";
 
 const SCHEMA = `
 create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
@@ -102,10 +102,10 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     const pool = at.pool({ max: 1, query_timeout: 1_000 });
     await pool.query("listen news");
     const heard = once(pool, "error");
-    await expect(pool.query("select pg_sleep(60)")).rejects.toMatchObject({
+    await expect(pool.query("select pg_sleep(60)").catch(withOriginal)).resolves.toMatchObject({
       code: "LOCKS_LOST",
       message: expect.stringMatching(/^Query read timeout\. /),
-      cause: { kind: "timeout" },
+      original: { kind: "timeout" },
     });
     expect(await heard).toMatchObject([{ code: "LOCKS_LOST" }, {}]);
     await pool.end();

@@ -6,6 +6,7 @@ import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { withOriginal } from "./ground.ts";
 
 describe.skipIf(whyNoCluster() !== undefined)("the options of pg.Pool", () => {
   let cluster: Cluster;
@@ -78,9 +79,9 @@ describe.skipIf(whyNoCluster() !== undefined)("the options of pg.Pool", () => {
       : client({ endpoints: [{ ...endpoint(), maxConnections: 2 }] });
     const pool = new Pool(db, { max: 5, query_timeout: 1_000 });
     const clients = [await begin(pool), await begin(pool), await pool.connect()];
-    await expect(clients[2]?.query("begin")).rejects.toMatchObject({
+    await expect(clients[2]?.query("begin").catch(withOriginal)).resolves.toMatchObject({
       message: "Query read timeout",
-      cause: { timeoutMs: 1_000, message: expect.stringContaining("connections in use") },
+      original: { timeoutMs: 1_000, message: expect.stringContaining("connections in use") },
     });
     for (const one of clients) one.release(true);
     await pool.end();

@@ -6,6 +6,7 @@ import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { withOriginal } from "./ground.ts";
 
 const TIMED_OUT = { message: "Query read timeout" };
 
@@ -36,14 +37,15 @@ describe.skipIf(whyNoCluster() !== undefined)("query_timeout", () => {
     }, { what: "the statement to be cancelled" });
 
   test("cancels a single statement, and reports a write as ambiguous", async () => {
-    await expect(pool.query("select pg_sleep(600)")).rejects.toMatchObject({
+    await expect(pool.query("select pg_sleep(600)").catch(withOriginal)).resolves.toMatchObject({
       ...TIMED_OUT,
-      cause: { code: "DEADLINE" },
+      original: { code: "DEADLINE" },
     });
-    await expect(pool.query("insert into note select 1 from pg_sleep(600)")).rejects.toMatchObject({
-      ...TIMED_OUT,
-      cause: { code: "AMBIGUOUS_WRITE", executed: "unknown" },
-    });
+    await expect(pool.query("insert into note select 1 from pg_sleep(600)").catch(withOriginal))
+      .resolves.toMatchObject({
+        ...TIMED_OUT,
+        original: { code: "AMBIGUOUS_WRITE", executed: "unknown" },
+      });
     await cancelled();
   });
 
@@ -54,10 +56,12 @@ describe.skipIf(whyNoCluster() !== undefined)("query_timeout", () => {
       const client = await pool.connect();
       await client.query("begin");
       await client.query("insert into note values (1)");
-      await expect(client.query("select pg_sleep(600)")).rejects.toMatchObject({
-        ...TIMED_OUT,
-        cause: { code: "DEADLINE" },
-      });
+      await expect(client.query("select pg_sleep(600)").catch(withOriginal)).resolves.toMatchObject(
+        {
+          ...TIMED_OUT,
+          original: { code: "DEADLINE" },
+        },
+      );
       await cancelled();
       await expect(client.query("insert into note values (2)")).rejects.toThrow(
         /connection is gone/,

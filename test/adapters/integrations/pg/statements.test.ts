@@ -2,6 +2,7 @@
 
 import type pg from "pg";
 import { describe, expect, test } from "vitest";
+import { findHoldfastError } from "../../../../mod.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { ground, valueOf } from "./ground.ts";
 
@@ -22,7 +23,7 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
   const errorOf = (query: Promise<unknown>) =>
     query.then(
       () => "ran",
-      ({ message, ...fields }) => ({ ...fields, message, length: 0, cause: 0 }),
+      ({ message, ...fields }) => ({ ...fields, message, length: 0 }),
     );
 
   test("'now' is the time of each run", async () => {
@@ -79,7 +80,7 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
     expect(outcome).toEqual(expected);
   });
 
-  test("parameter values are redacted from error.cause, and with redactErrors from the error too", async () => {
+  test("parameter values are redacted from holdfast's error, and with redactErrors from the error too", async () => {
     const insert = (pool: pg.Pool) =>
       pool.query("insert into person values ($1)", ["ann@example.org"]).catch((error) => error);
     const [whole, redacted] = [
@@ -88,7 +89,7 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
     ];
     expect(whole.detail).toContain("ann@example.org");
     expect(redacted).toMatchObject({ code: "23505", detail: "Key (email)=($1) already exists." });
-    for (const error of [whole.cause, redacted]) {
+    for (const error of [findHoldfastError(whole), redacted]) {
       expect(JSON.stringify([error, error.message, error.stack])).not.toContain("ann@");
     }
   });

@@ -6,7 +6,7 @@
 
 import { DatabaseError, NeonDbError } from "@neondatabase/serverless";
 import pg from "pg";
-import { type HoldfastError, isHoldfastError } from "../../../../mod.ts";
+import { findHoldfastError, type HoldfastError, isHoldfastError } from "../../../../mod.ts";
 import { ROLLED_BACK, TIMED_OUT } from "../run/pool-subject.ts";
 import type { Answer } from "../run/subject.ts";
 
@@ -108,7 +108,7 @@ function clientEnd(error: unknown): string {
   return LOST.test(message) ? "lost" : message;
 }
 
-/** holdfast's own error, which is the `cause` of an error of `holdfast/pg`. */
+/** holdfast's own error, also that for which an error of `holdfast/pg` stands. */
 export function ownError({ error }: Outcome): HoldfastError | undefined {
-  return [error, (error as Error | undefined)?.cause].find(isHoldfastError);
+  return isHoldfastError(error) ? error : findHoldfastError(error);
 }
