@@ -5,6 +5,7 @@
  */
 
 import {
+  findHoldfastError,
   type Holdfast,
   type ReservedConnection,
   type Session,
@@ -249,6 +250,6 @@ function destroyed(): Error {
     "CONNECTION_DESTROYED",
     "The timeout of sql.end() passed before this call had ended",
   );
-  Object.assign(error.cause as object, { executed: "unknown" });
+  Object.assign(findHoldfastError(error) as object, { executed: "unknown" });
   return error;
 }
