@@ -167,10 +167,10 @@ describe.skipIf(whyNoCluster())(`the errors of a drop-in ${whyNoCluster() ?? ""}
   });
 
   test("an error that pg does not have keeps its class, and has no cause either", async () => {
-    const client = await poolOf(ownPg, server.url).connect();
+    const client = await poolOf(ownPg, server.url, { query_timeout: 2_000 }).connect();
     onTestFinished(() => client.release());
     await client.query("begin");
-    await failureOf(client.query({ text: SLEEP, query_timeout: 50 } as pg.QueryConfig));
+    await failureOf(client.query(SLEEP));
     const error = await failureOf(client.query("commit"));
     expect(error).toBeInstanceOf(ClosedError);
     expect(isHoldfastError(error)).toBe(true);

@@ -46,9 +46,10 @@ export function shown(value: unknown): string {
 
 /** An error of the server with all its fields, but for where in the protocol the server has noticed it. */
 export function serverError(error: Error): object {
-  const { routine: _r, file: _f, line: _l, where: _w, ...fields } = Object.fromEntries(
-    Object.entries(error),
-  );
+  const { routine: _r, file: _f, line: _l, where: _w, data_type_name: _d, ...fields } = Object
+    .fromEntries(
+      Object.entries(error),
+    );
   return { ...fields, message: error.message };
 }
 

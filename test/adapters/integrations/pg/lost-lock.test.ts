@@ -7,7 +7,7 @@ import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { ROOT, run } from "../../../../scripts/step.ts";
 import { startProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
-import { ground, withOriginal } from "./ground, withOriginal.ts";
+import { ground, withOriginal } from "./ground.ts";
 
 const SCHEMA = `
 create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
