@@ -6,6 +6,7 @@
  */
 
 import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
+import { refuseOldBun } from "../../adapters/shared/runtimes/old-bun.ts";
 import * as values from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
 import { UsageError } from "../errors.ts";
@@ -99,6 +100,7 @@ export function createHoldfast(
   }
   const has = Object.fromEntries(given) as Partial<typeof values.ALL>; // the values of this module
   const { settings, endpoints } = resolveOptions(options, has);
+  refuseOldBun();
   const client = createClientState(runtimeHere(), settings, endpoints, Object.values(has));
   return new Holdfast(client, has, options);
 }

@@ -5,6 +5,7 @@
  */
 
 import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
+import { refuseOldBun } from "../../adapters/shared/runtimes/old-bun.ts";
 import { refuseOptions } from "../ports/inspector.ts";
 import { ALL } from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
@@ -70,6 +71,7 @@ export function createHoldfast(options: HoldfastOptions): Holdfast {
  * ```
  */
 export function createHoldfastOn(runtime: Runtime, options: HoldfastOptions): Holdfast {
+  refuseOldBun();
   const { settings, endpoints } = resolveOptions(options, ALL);
   return new Holdfast(
     createClientState(runtime, settings, endpoints, Object.values(ALL)),

@@ -32,7 +32,6 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./neon": ["@neondatabase/serverless"],
   "./opentelemetry": ["@opentelemetry/api"],
   "./pg": [
-    "node:async_hooks",
     "node:buffer",
     "node:crypto",
     "node:module",

@@ -1,9 +1,8 @@
 /**
  * Sends the HTTP requests of all connectors: past every cache, without redirects, and never twice.
  *
- * Two runtimes resend a request when a keep-alive connection fails, even a POST that the server has already read: Deno
- * (denoland/deno#35610, PRs 32566 and 36415; measured with 2.9.6) and Bun before 1.4 (oven-sh/bun#28706). A write would
- * then silently run twice.
+ * Deno resends a request when a keep-alive connection fails, even a POST that the server has already read
+ * (denoland/deno#35610, PRs 32566 and 36415; measured with 2.9.6). A write would then silently run twice.
  *
  * @module
  */
@@ -89,10 +88,9 @@ export async function fetchText(
   }
 }
 
-/** The globals that identify Deno and Bun. */
+/** The global that identifies Deno. */
 interface RuntimeGlobals {
   readonly Deno?: unknown;
-  readonly Bun?: { readonly version: string };
 }
 
 /** The `fetch` options that carry a request body. */
@@ -100,7 +98,6 @@ export interface SendOnceOptions {
   readonly body: string | ReadableStream<Uint8Array>;
   /** Required with a stream body. Missing from the `RequestInit` type of some runtimes. */
   readonly duplex?: "half";
-  readonly keepalive?: boolean;
 }
 
 /** Returns `fetch` options with `text` as the body, in a form that the runtime will not resend. */
@@ -111,11 +108,6 @@ export function sendOnce(
   if (globals.Deno !== undefined) {
     // Send the body as a stream: Deno cannot resend a stream that it has consumed.
     return { body: streamOf(text), duplex: "half" };
-  }
-  const { version } = globals.Bun ?? {};
-  // Bun before 1.4 resends on keep-alive connections, so disable keep-alive. That costs a handshake per statement.
-  if (version !== undefined && /^(0|1\.[0-3])\./.test(version)) {
-    return { body: text, keepalive: false };
   }
   return { body: text };
 }

@@ -67,7 +67,6 @@ export function outsideRender<T>(work: () => T): T {
   for (const storage of [renderStorage(), ...namedStorages(STORAGE_NAME)]) {
     if (storage?.getStore?.() === undefined) continue;
     const inner = run;
-    // Not `exit()`: on older releases of Node, a `run()` inside it brings the value back.
     run = () => storage.run(undefined, inner);
   }
   return run();

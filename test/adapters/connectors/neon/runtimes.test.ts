@@ -67,9 +67,7 @@ describe.skipIf(missing)(`neon() in other runtimes ${missing ?? ""}`, () => {
   }, 60_000);
 });
 
-test("sendOnce() streams the body on Deno and disables keep-alive on old Bun, to prevent resends", () => {
+test("sendOnce() streams the body on Deno, to prevent resends", () => {
   expect(sendOnce("x", {})).toEqual({ body: "x" });
-  expect(sendOnce("x", { Bun: { version: "1.4.5" } })).toEqual({ body: "x" });
-  expect(sendOnce("x", { Bun: { version: "1.3.11" } })).toEqual({ body: "x", keepalive: false });
   expect(sendOnce("x", { Deno: {} }).body).toBeInstanceOf(ReadableStream);
 });
