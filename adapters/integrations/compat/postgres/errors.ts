@@ -21,16 +21,26 @@ import type { ParsedOptions } from "./types.ts";
 
 export { withHoldfastError };
 
+/** The fields of the server's error. As in postgres.js, they can be assigned, and the usual ones are not optional. */
+export type ErrorFields =
+  & { -readonly [Name in Exclude<keyof ServerFields, "message">]?: string | undefined }
+  & Record<
+    "severity" | "severity_local" | "code" | "position" | "file" | "line" | "routine",
+    string
+  >;
+
 /** The fields of the server's error, and its statement. */
-export interface PostgresError extends Omit<ServerFields, "message"> {
-  /** The SQLSTATE, such as `23505`. */
-  readonly code: string;
+export interface PostgresError extends ErrorFields {
+  /** In `sql.batch()`: the index of the statement that has failed. */
+  index?: number | undefined;
+  /** In `sql.batch()`: whether this statement was skipped or rolled back because another one has failed. */
+  skipped?: boolean | undefined;
   /** The data type that the error is about. Version 3 of postgres.js calls it `data type_name`. */
-  readonly data_type_name?: string;
+  data_type_name?: string;
   /** The statement's text. It is enumerable only with the option `debug`. */
-  readonly query: string;
+  query: string;
   /** The statement's values. They are enumerable only with the option `debug`. */
-  readonly parameters: unknown[];
+  parameters: unknown[];
 }
 
 /** The server has refused a statement. `findHoldfastError(error)` says whether a write ran. */

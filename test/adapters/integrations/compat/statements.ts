@@ -44,7 +44,7 @@ export function shown(value: unknown): string {
   return inspect(value, { depth: 9, breakLength: Infinity, sorted: true });
 }
 
-/** An error of the server with all its fields, but for where in the protocol the server has noticed it. */
+/** An error of the server with all its fields, but for where the server has noticed it, and a name of postgres.js 4. */
 export function serverError(error: Error): object {
   const { routine: _r, file: _f, line: _l, where: _w, data_type_name: _d, ...fields } = Object
     .fromEntries(
