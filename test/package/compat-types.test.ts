@@ -51,6 +51,11 @@ const { array } = sql;
 exactly<ArrayParameter<string[]>>()(array(["a"], 25));
 // @ts-expect-error: it takes a list.
 sql.array(1);
+
+interface Extended extends Sql { readonly name: string }
+declare const either: Sql | postgres.TransactionSql | Extended;
+exactly<postgres.PendingQuery<{ id: 1 }[]>>()(either<{ id: 1 }[]>\`select \${either.array([1])}, \${either("a")}\`);
+either.unsafe("select", [] as Parameters<Sql["unsafe"]>[1]);
 `;
 
 /** Uses what postgres.js 4 has added. */
@@ -78,7 +83,9 @@ export async function main(signal: AbortSignal): Promise<void> {
   exactly<number>()(sql\`, \`.join([query, false, undefined, 1]).length);
   exactly<Promise<void>>()(query.cancel());
   (await query.readable()).pipe(await query.writable()).count?.toFixed();
-  exactly<[RowList<{ id: number }[]>, RowList<Row[]>]>()(await sql.batch([query, sql\`select\`]));
+  const [first, second] = await sql.batch([query, sql\`select\`]);
+  exactly<RowList<{ id: number }[]>>()(first);
+  exactly<RowList<Row[]>>()(second);
   const committed = await sql.begin(async (tx) => {
     await Promise.all([tx.rollback(), tx.cancel(), tx.prepare("name")]);
     return tx.begin((inner) => inner.savepoint(() => 1));

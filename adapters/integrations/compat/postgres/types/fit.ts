@@ -48,7 +48,8 @@ export interface FitsSql extends FitsISql {
   readonly CLOSE: Fit<this>;
   readonly END: Fit<this>;
   readonly PostgresError: Fit<this>;
-  readonly [Symbol.asyncDispose]: Fit<this>;
+  // Not `Fit`: in a `lib` without these symbols it would be circular.
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** @ignore */
@@ -63,5 +64,5 @@ export interface FitsTransactionSql extends FitsSql {
 export interface FitsReservedSql extends FitsSql {
   readonly release: Fit<this>;
   readonly cancel: Fit<this>;
-  readonly [Symbol.dispose]: Fit<this>;
+  [Symbol.dispose](): void;
 }

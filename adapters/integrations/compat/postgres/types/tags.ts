@@ -64,16 +64,16 @@ export interface ISqlMembers<Types extends Record<string, unknown> = NoTypes> ex
     first: First & (First extends TemplateStringsArray ? never : unknown),
     ...columns: Rest
   ): Helper<First, Rest>;
+  /** Makes a statement of a text without values. **Never** pass untrusted input. */
+  unsafe<T extends readonly any[] = (Row & Iterable<Row>)[]>(
+    text: string,
+    options: UnsafeQueryOptions,
+  ): PendingQuery<T>;
   /** Makes a statement of a text. Without values, the text may have several. **Never** pass untrusted input. */
   unsafe<T extends readonly any[] = (Row & Iterable<Row>)[]>(
     text: string,
     values?: readonly ParameterOrJSON[],
     options?: UnsafeQueryOptions,
-  ): PendingQuery<T>;
-  /** The same without values. */
-  unsafe<T extends readonly any[] = (Row & Iterable<Row>)[]>(
-    text: string,
-    options: UnsafeQueryOptions,
   ): PendingQuery<T>;
   /** As `unsafe`, with the text of a file. */
   file<T extends readonly any[] = Row[]>(
@@ -84,7 +84,7 @@ export interface ISqlMembers<Types extends Record<string, unknown> = NoTypes> ex
   /** Stands for a qualified name. Each part is quoted as it is, also one with a dot. */
   identifier(first: string, ...others: string[]): Helper<string, []>;
   /** Sends statements together, and resolves to their results. Outside a transaction they form one. */
-  batch<T extends readonly PendingQuery<any>[] | []>(
+  batch<T extends readonly Pick<PendingQuery, "describe">[] | []>(
     queries: T,
   ): Promise<{ -readonly [At in keyof T]: Awaited<T[At]> }>;
   /** Sends a value as `jsonb`. */
@@ -96,7 +96,7 @@ export interface ISqlMembers<Types extends Record<string, unknown> = NoTypes> ex
     & (<T>(value: T, type: number | string) => Parameter<T>)
     & { [Name in keyof Types]: (value: Types[Name]) => Parameter };
   /** The same as `typed`. */
-  types: this["typed"];
+  types: ISqlMembers<Types>["typed"];
   /** Sends a notification. */
   notify(channel: string, payload: string): PendingRequest;
 }
