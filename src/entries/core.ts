@@ -5,8 +5,7 @@
  * @module
  */
 
-import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
-import { refuseOldBun } from "../../adapters/shared/runtimes/old-bun.ts";
+import { refuseOldBun, runtimeHere } from "../../adapters/shared/runtimes/here.ts";
 import * as values from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
 import { UsageError } from "../errors.ts";

@@ -4,8 +4,7 @@
  * @module
  */
 
-import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
-import { refuseOldBun } from "../../adapters/shared/runtimes/old-bun.ts";
+import { refuseOldBun, runtimeHere } from "../../adapters/shared/runtimes/here.ts";
 import { refuseOptions } from "../ports/inspector.ts";
 import { ALL } from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";

@@ -56,6 +56,13 @@ interface Extended extends Sql { readonly name: string }
 declare const either: Sql | postgres.TransactionSql | Extended;
 exactly<postgres.PendingQuery<{ id: 1 }[]>>()(either<{ id: 1 }[]>\`select \${either.array([1])}, \${either("a")}\`);
 either.unsafe("select", [] as Parameters<Sql["unsafe"]>[1]);
+declare const extended: Extended;
+exactly<ArrayParameter<number[]>>()(extended.array([1]));
+export function ofAnyTag<Tag extends Sql>(tag: Tag): Promise<number> {
+  takes<postgres.ISql>(tag);
+  return tag.begin(async (tx) => (await tag.unsafe("select", [tx.json(1)])).count);
+}
+takes<Sql>(postgres({ types: { large: postgres.BigInt } }));
 `;
 
 /** Uses what postgres.js 4 has added. */

@@ -25,6 +25,6 @@ export function withoutCause(error: HoldfastError): HoldfastError {
   if (!Object.hasOwn(error, "cause") || error.code === "ABORTED") return error;
   const { cause: _cause, stack: _stack, ...fields } = Object.getOwnPropertyDescriptors(error);
   const copy = Object.assign(new Error(), { stack: error.stack });
-  Object.setPrototypeOf(Object.defineProperties(copy, fields), Object.getPrototypeOf(error));
+  Reflect.setPrototypeOf(Object.defineProperties(copy, fields), Reflect.getPrototypeOf(error));
   return withHoldfastError(copy as HoldfastError, error);
 }

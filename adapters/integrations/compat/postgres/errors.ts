@@ -17,7 +17,7 @@ import type { ServerFields } from "../../../shared/postgres/protocol/error-field
 import { withHoldfastError, withoutCause } from "../../../shared/query-builders/driver-error.ts";
 import { pgFields } from "../../../shared/query-builders/pg-fields.ts";
 import { serverErrorOf } from "../statements.ts";
-import type { ParsedOptions } from "./types.ts";
+import type { ParsedOptions } from "./types/options.ts";
 
 export { withHoldfastError };
 

@@ -1,7 +1,6 @@
 /** The errors of the drop-ins beside those of their drivers: codes, causes and classes. */
 
-import { deepStrictEqual } from "node:assert";
-import { inspect } from "node:util";
+import { inspect, isDeepStrictEqual } from "node:util";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { Kysely, PostgresDialect, sql as kyselySql } from "kysely";
 import pg from "pg";
@@ -20,7 +19,7 @@ import ownPg from "../../../../adapters/integrations/pg/mod.ts";
 import { ClosedError, findHoldfastError, isHoldfastError } from "../../../../mod.ts";
 import { startProxy, type TcpProxy, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { TestServer } from "./postgres-server.ts";
-import { causesOf, failureOf } from "./statements.ts";
+import { causesOf, codesOf, failureOf } from "./statements.ts";
 
 const DUPLICATE = "insert into notes values (1), (1)";
 const SLEEP = "select pg_sleep(60)";
@@ -59,10 +58,6 @@ function tagOf(driver: unknown, url: string, options?: Options): Sql {
 
 function callerOf(sql: Sql): Caller {
   return { query: (text) => sql.unsafe(text).then() };
-}
-
-function codesOf(error: unknown): unknown[] {
-  return causesOf(error).map(({ code }) => code);
 }
 
 describe.skipIf(whyNoCluster())(`the errors of a drop-in ${whyNoCluster() ?? ""}`, () => {
@@ -154,10 +149,8 @@ describe.skipIf(whyNoCluster())(`the errors of a drop-in ${whyNoCluster() ?? ""}
     const [own, real] = await Promise.all(
       [ownPg, pg].map((driver) => failureOf(poolOf(driver, server.url).query("select wrong"))),
     );
-    deepStrictEqual(
-      Object.assign(own as Error, { length: 0 }),
-      Object.assign(real as Error, { length: 0 }),
-    );
+    for (const error of [own, real]) error.length = 0;
+    expect(isDeepStrictEqual(own, real)).toBe(true);
   });
 
   test("query_timeout of pg has no cause", async () => {

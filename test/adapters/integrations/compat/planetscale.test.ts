@@ -18,7 +18,7 @@ import {
   REFUSALS,
   TRANSACTION_POOL_FULL,
 } from "../../connectors/planetscale/vttablet.ts";
-import { causesOf } from "./statements.ts";
+import { codesOf } from "./statements.ts";
 
 const missing = whyNoMysql();
 if (missing) console.error(missing);
@@ -189,10 +189,7 @@ describe.skipIf(missing)(`holdfast/compat/planetscale ${missing ?? ""}`, () => {
       const real = await errorOf(driver.connect(config()).execute(INSERT));
       ground.double.fault(fault);
       const own = await errorOf(connect().execute(INSERT));
-      const [ownCauses, realCauses] = [own, real].map((error) =>
-        causesOf(error).map(({ name, code }) => [name, code])
-      );
-      expect(ownCauses).toEqual(realCauses);
+      expect(codesOf(own)).toEqual(codesOf(real));
       expect(findHoldfastError(own)?.executed)
         .toBe(fault.kind === "answer" && fault.status === 401 ? "no" : "unknown");
     });

@@ -62,3 +62,7 @@ export function failureOf(work: PromiseLike<unknown>): PromiseLike<any> {
 export function causesOf(error: unknown): (Error & { readonly code?: unknown })[] {
   return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
 }
+
+export function codesOf(error: unknown): unknown[] {
+  return causesOf(error).map(({ code }) => code);
+}
