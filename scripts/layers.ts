@@ -53,6 +53,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "holdfast.ts",
       "hand-over.ts",
       "lazy-sql.ts",
+      "read-only-query.ts",
       "entries/",
     ],
   },
@@ -157,7 +158,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     packages: ["node:"],
   },
   "adapters/apps/http/": {
-    imports: ["src/pool/session-reset/", "src/streaming/stream.ts"],
+    imports: ["src/pool/session-reset/", "src/read-only-query.ts", "src/streaming/stream.ts"],
     packages: ["hono", "@hono/zod-openapi"],
   },
   "adapters/apps/http/session-reset/": {

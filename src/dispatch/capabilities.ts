@@ -25,7 +25,6 @@ import type { TransferHost } from "../streaming/host.ts";
 import type { stream } from "../streaming/stream.ts";
 import type { Tokens } from "./tokens.ts";
 import type { runBatch } from "../transactions/batch.ts";
-import type { queryReadOnly } from "../transactions/read-only-query.ts";
 import type { runTransaction } from "../transactions/retry-transaction.ts";
 import type { SessionOwner } from "../sessions/state.ts";
 import type { Reservation } from "../transactions/reservation.ts";
@@ -35,7 +34,6 @@ export interface Transactions<Reserved> extends Capability {
   readonly name: "transactions";
   readonly runTransaction: typeof runTransaction;
   readonly runBatch: typeof runBatch;
-  readonly queryReadOnly: typeof queryReadOnly;
   readonly reserveOne: typeof reserveOne;
   readonly reserveFor: typeof reserveFor;
   readonly ReservedConnection: new (reservation: Reservation, session: SessionOwner) => Reserved;

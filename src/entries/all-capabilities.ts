@@ -37,7 +37,6 @@ import {
   skipStaleReplica,
 } from "../sessions/wait-for-position.ts";
 import { runBatch } from "../transactions/batch.ts";
-import { queryReadOnly } from "../transactions/read-only-query.ts";
 import { runTransaction } from "../transactions/retry-transaction.ts";
 import { runBatchOnce } from "../exactly-once/idempotent-batch.ts";
 import { runFunctionOnce } from "../exactly-once/idempotent-function.ts";
@@ -77,7 +76,6 @@ export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
   runTransaction,
   runBatch,
-  queryReadOnly,
   reserveOne,
   reserveFor,
   ReservedConnection,

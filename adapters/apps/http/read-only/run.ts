@@ -19,6 +19,7 @@ import {
 import type { StatementBody } from "../../../shared/api-format/statement.ts";
 import type { HttpApi } from "../http-api.ts";
 import { RESET_BEFORE_ROLLBACK } from "../../../../src/pool/session-reset/text.ts";
+import { queryReadOnly } from "../../../../src/read-only-query.ts";
 import { Refusal } from "../refusal.ts";
 import { isQuery, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";
@@ -93,12 +94,8 @@ async function readSingle(
   }
   if (isolation !== undefined || deferrable === true) return undefined;
   const read = { reset: callsUnknown ? RESET_BEFORE_ROLLBACK : undefined, raw, limit };
-  const result = await session["~queryReadOnly"](
-    only.statement,
-    only.params,
-    optionsOf(options),
-    read,
-  );
+  const statement = { text: only.statement, params: only.params };
+  const result = await queryReadOnly(session, statement, optionsOf(options), read);
   return result && [result];
 }
 

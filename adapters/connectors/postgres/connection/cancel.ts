@@ -48,17 +48,6 @@ export class Canceller {
     if (!this.#cancels.begin(() => this.#stop(abandoned, slots).finally(end), waitUntil)) end();
   }
 
-  /** Sends one request for a statement whose caller goes on waiting. Rejects unless the server has passed it on in time. */
-  async interrupt(key: BackendKey, statementSocket: Socket, limits: ConnectOptions): Promise<void> {
-    const deadline = new ConnectDeadline(limits);
-    try {
-      const socket = await openSocket(this.#sameServer(statementSocket), deadline);
-      await deadline.race(sendCancel(socket, key));
-    } finally {
-      deadline.stop();
-    }
-  }
-
   async #stop(
     { key, statementSocket, over = sleep(UNCONFIRMED_MS) }: AbandonedStatement,
     slots: ConnectOptions["slots"],
@@ -66,7 +55,7 @@ export class Canceller {
     const deadline = new ConnectDeadline({ timeoutMs: CANCEL_LIMIT_MS, slots });
     let isOver = false;
     void over.then(() => isOver = true);
-    const address = this.#sameServer(statementSocket);
+    const address = sameServer(this.#address, statementSocket);
     try {
       for (let sent = 1; !isOver; sent++) {
         const socket = await openSocket(address, deadline);
@@ -80,12 +69,27 @@ export class Canceller {
       deadline.stop();
     }
   }
+}
 
-  /** Uses the socket's IP address: a host name may resolve to several servers, and the key is valid on only one. */
-  #sameServer({ remoteAddress: host }: Socket): Address {
-    // On workerd, keep the host name: the certificate would be verified against the IP address.
-    return host === undefined || isWorkerd ? this.#address : { ...this.#address, host };
+/** Sends one request for a statement whose caller goes on waiting. Rejects unless the server has passed it on in time. */
+export async function interrupt(
+  address: Address,
+  { key, statementSocket }: Pick<AbandonedStatement, "key" | "statementSocket">,
+  timeoutMs: number,
+): Promise<void> {
+  const deadline = new ConnectDeadline({ timeoutMs });
+  try {
+    const socket = await openSocket(sameServer(address, statementSocket), deadline);
+    await deadline.race(sendCancel(socket, key));
+  } finally {
+    deadline.stop();
   }
+}
+
+/** Uses the socket's IP address: a host name may resolve to several servers, and the key is valid on only one. */
+function sameServer(address: Address, { remoteAddress: host }: Socket): Address {
+  // On workerd, keep the host name: the certificate would be verified against the IP address.
+  return host === undefined || isWorkerd ? address : { ...address, host };
 }
 
 /**

@@ -11,6 +11,7 @@ import { Failure, type FailurePhase } from "../../../../src/model/failure.ts";
 import type { ServerWarning } from "../../../../src/model/result.ts";
 import type { Sink } from "../../../../src/model/transfer.ts";
 import type { Notification, TransactionState } from "../../../../src/ports/connector.ts";
+import type { Target } from "../../../shared/postgres/config/options.ts";
 import {
   malformed,
   readBackendKeyData,
@@ -20,7 +21,6 @@ import {
   readParameterStatus,
   readReadyForQuery,
 } from "../../../shared/postgres/protocol/backend.ts";
-import type { BackendKey } from "../../../shared/postgres/protocol/cancel-request.ts";
 import * as MESSAGE from "../../../shared/postgres/protocol/message-types.ts";
 import {
   isFatal,
@@ -107,6 +107,7 @@ export interface CopyHandler {
 
 /** The dependencies of a pipeline. */
 export interface PipelineParts {
+  readonly target: Pick<Target, "address">;
   readonly socket: Socket;
   readonly status: SessionStatus;
   readonly decoders: RowDecoders;
@@ -115,8 +116,6 @@ export interface PipelineParts {
   readonly isHyperdrive: boolean;
   /** Cancels the running statement over another socket, and then closes this socket. */
   readonly cancel: (abandoned: AbandonedStatement) => void;
-  /** Sends one cancel request, and leaves this socket open. Resolves when the server has passed it on. */
-  readonly interrupt: (key: BackendKey, timeoutMs: number) => Promise<void>;
 }
 
 /** The request queue and response reader of one connection. */

@@ -53,8 +53,6 @@ export function opener(
           socket,
           account,
           cancel: (abandoned) => canceller.cancel(abandoned, options),
-          interrupt: (key, timeoutMs) =>
-            canceller.interrupt(key, socket, { timeoutMs, slots: options.slots }),
           lags,
           refusals,
           descriptions: descriptions ?? new Descriptions(),

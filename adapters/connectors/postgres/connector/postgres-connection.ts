@@ -18,6 +18,7 @@ import type { Lags } from "../../../shared/postgres/admin/replication-lag.ts";
 import { PgBackend } from "../../../shared/postgres/admin/server-processes.ts";
 import { uncacheable } from "../../../shared/postgres/config/hyperdrive.ts";
 import type { Target } from "../../../shared/postgres/config/options.ts";
+import type { AbandonedStatement } from "../connection/cancel.ts";
 import { confirmSettings } from "../../../shared/postgres/connecting/dropped-settings.ts";
 import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
@@ -46,17 +47,18 @@ import { TypeMap } from "../../../shared/postgres/types/type-map.ts";
 import type { UserDefinedTypes } from "../../../shared/postgres/types/user-defined-types.ts";
 import type { LoginQuery } from "../connection/login-queries.ts";
 import { ignoreErrors } from "../../../shared/web/ignore-errors.ts";
-import { Pipeline, type PipelineParts } from "../connection/pipeline.ts";
+import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
 import { RowDecoders } from "../../../shared/postgres/types/row-decoder.ts";
 import type { TimeZone } from "../../../shared/postgres/types/time-zone.ts";
 import type { RecentReport } from "./recent-report.ts";
 
 /** The dependencies that a connection gets from its connector. */
-export interface ConnectionParts extends Pick<PipelineParts, "cancel" | "interrupt"> {
+export interface ConnectionParts {
   readonly target: Target;
   readonly socket: Socket;
   readonly account: Account;
+  readonly cancel: (abandoned: AbandonedStatement) => void;
   readonly lags: Lags;
   readonly refusals: Refusals;
   readonly descriptions: Descriptions;

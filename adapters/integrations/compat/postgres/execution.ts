@@ -104,7 +104,10 @@ export class Execution implements Running {
     if (stream && !(stream instanceof Writable && stream.writableEnded)) {
       return void stream.destroy(cancelled());
     }
-    const asked = watcher.cancel(this.#cancelTimeoutMs ?? defaultMs, () => this.#fail(unanswered()));
+    const asked = watcher.cancel(
+      this.#cancelTimeoutMs ?? defaultMs,
+      () => this.#fail(unanswered()),
+    );
     // It still waits for a connection or for its turn, and the driver will not send it then.
     if (!watcher.pipeline && !this.#holdsConnection) this.#fail(cancelled());
     await asked;
@@ -148,7 +151,15 @@ export class Execution implements Running {
         if (watcher.isCancelled) return Promise.reject(cancelled());
         if ("notifications" in on) place.connections.forwardNotifications(on);
         this.#holdsConnection = mode.cursor !== undefined && "notifications" in on;
-        return send(on, { ...mode, plan, parameters, config, watcher, onStream, giveUpMs: this.#giveUpMs });
+        return send(on, {
+          ...mode,
+          plan,
+          parameters,
+          config,
+          watcher,
+          onStream,
+          giveUpMs: this.#giveUpMs,
+        });
       },
       caller,
     );

@@ -13,7 +13,8 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
   const admin = (text: string) => server.cluster.primary.query(text);
   const waitsFor = (event: string) =>
     until(
-      async () => (await admin(`select from pg_stat_activity where wait_event = '${event}'`)).length > 0,
+      async () =>
+        (await admin(`select from pg_stat_activity where wait_event = '${event}'`)).length > 0,
       { what: "the statement waits" },
     );
   beforeEach(async () => void await admin("delete from notes"));
@@ -74,19 +75,22 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
     expect(await blocked).toEqual([{ n: 0 }]);
   });
 
-  test.each([1, 2])("with max: %i, a statement that waits for a connection is never sent", async (max) => {
-    const sql = open({ max });
-    const held = await Promise.all(Array.from({ length: max }, () => sql.reserve()));
-    const write = sql`insert into notes values (1)`.execute();
-    const transaction = sql.begin((tx) => tx`insert into notes values (2)`);
-    const reservation = sql.reserve().signal(AbortSignal.abort());
-    const failures = Promise.all([write, transaction, reservation].map(failureOf));
-    await Promise.all([write.cancel(), transaction.cancel()]);
-    expect((await failures).map(({ code }) => code)).toEqual(["57014", "57014", "57014"]);
-    for (const one of held) one.release();
-    await sql.end();
-    expect(await stored()).toEqual([]);
-  });
+  test.each([1, 2])(
+    "with max: %i, a statement that waits for a connection is never sent",
+    async (max) => {
+      const sql = open({ max });
+      const held = await Promise.all(Array.from({ length: max }, () => sql.reserve()));
+      const write = sql`insert into notes values (1)`.execute();
+      const transaction = sql.begin((tx) => tx`insert into notes values (2)`);
+      const reservation = sql.reserve().signal(AbortSignal.abort());
+      const failures = Promise.all([write, transaction, reservation].map(failureOf));
+      await Promise.all([write.cancel(), transaction.cancel()]);
+      expect((await failures).map(({ code }) => code)).toEqual(["57014", "57014", "57014"]);
+      for (const one of held) one.release();
+      await sql.end();
+      expect(await stored()).toEqual([]);
+    },
+  );
 
   test("statements that were cancelled unsent count against no endpoint", async () => {
     const db = server.client(server.url, { pool: { max: 1 } }), sql = open({}, db);
@@ -143,10 +147,13 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
     await locker`lock notes`;
     const write = sql`insert into notes values (1)`.execute();
     await waitsFor("relation");
-    proxy.blackhole();
+    await proxy.behave({ kind: "blackHole" });
     await write.cancel();
     const error = await failureOf(write);
-    expect(error).toMatchObject({ code: "CONNECTION_DESTROYED", cause: { code: "CANCEL_UNANSWERED" } });
+    expect(error).toMatchObject({
+      code: "CONNECTION_DESTROYED",
+      cause: { code: "CANCEL_UNANSWERED" },
+    });
     expect(findHoldfastError(error)?.executed).toBe("unknown");
     locker.release();
   });
@@ -155,7 +162,9 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
     const db = createHoldfast({ endpoints: [{ id: "db", connector: postgresJs(server.url) }] });
     onTestFinished(() => db.close());
     const query = open({}, db)`select 1`;
-    expect(() => query.cancel()).toThrow('cancel() needs a URL, or a client of "holdfast/postgres"');
+    expect(() => query.cancel()).toThrow(
+      'cancel() needs a URL, or a client of "holdfast/postgres"',
+    );
     expect(() => query.describe()).toThrow("describe() needs a URL");
   });
 });

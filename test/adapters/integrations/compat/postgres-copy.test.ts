@@ -32,7 +32,9 @@ describe.skipIf(whyNoCluster())("a COPY as a stream", () => {
       const sql = await openOn(way), given = await upload(sql);
       given.write("1\tone\n" + "x".repeat(200_000));
       given.destroy();
-      const error = await failureOf(pipeline(Readable.from(["2\ttwo\n", "three\t\n"]), await upload(sql)));
+      const error = await failureOf(
+        pipeline(Readable.from(["2\ttwo\n", "three\t\n"]), await upload(sql)),
+      );
       expect(error).toMatchObject({ code: "22P02", where: expect.stringContaining("three") });
       expect(await stored()).toEqual([]);
     });
@@ -92,7 +94,9 @@ describe.skipIf(whyNoCluster())("a COPY as a stream", () => {
       await sql`copy (select U&'\\FEFFtwo', 2) to stdout`.readable(),
       await sql`copy notes (text, id) from stdin`.writable(),
     );
-    expect(await sql`select text from notes order by id`.values()).toEqual([["one"], ["\ufefftwo"]]);
+    expect(await sql`select text from notes order by id`.values()).toEqual([["one"], [
+      "\ufefftwo",
+    ]]);
   });
 
   test("its listeners run in the context of its statement, and not of the connection's first", async () => {

@@ -26,16 +26,19 @@ async function descriptions(sql: Sql): Promise<unknown> {
 describe.skipIf(whyNoCluster())("descriptions and callbacks", () => {
   const server = new TestServer(0), { named, open, openOn, stored, terminate } = server;
 
-  test.each(WAYS)("on %s, describe() gives what both versions give, and runs nothing", async (way) => {
-    const sql = await openOn(way), own = await descriptions(sql);
-    for (const driver of [version3, version4]) {
-      const model = (driver as typeof version3)(server.url);
-      onTestFinished(() => model.end());
-      expect(own).toEqual(await descriptions(model as never));
-    }
-    expect((await failureOf(sql`select from absent`.describe())).code).toBe("42P01");
-    expect(await stored()).toEqual([]);
-  });
+  test.each(WAYS)(
+    "on %s, describe() gives what both versions give, and runs nothing",
+    async (way) => {
+      const sql = await openOn(way), own = await descriptions(sql);
+      for (const driver of [version3, version4]) {
+        const model = (driver as typeof version3)(server.url);
+        onTestFinished(() => model.end());
+        expect(own).toEqual(await descriptions(model as never));
+      }
+      expect((await failureOf(sql`select from absent`.describe())).code).toBe("42P01");
+      expect(await stored()).toEqual([]);
+    },
+  );
 
   test("describe() sees the schema of its session", async () => {
     await server.cluster.primary.migrate("create schema ann; create table ann.notes (own text)");

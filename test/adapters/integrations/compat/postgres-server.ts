@@ -7,7 +7,13 @@ import postgres, {
   type Sql,
 } from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import type { Holdfast } from "../../../../mod.ts";
-import { type Cluster, startCluster, startPooler, until, whyNoPooler } from "../../../support/cluster/mod.ts";
+import {
+  type Cluster,
+  startCluster,
+  startPooler,
+  until,
+  whyNoPooler,
+} from "../../../support/cluster/mod.ts";
 
 const SCHEMA = `
   create table notes (id int primary key, text text);
@@ -15,7 +21,12 @@ const SCHEMA = `
   create function set_tenant(name text) returns text language sql as $$ select set_config('app.tenant', name, false) $$`;
 
 export type Way = "a pool" | "max: 1" | "a client" | "PgBouncer";
-export const WAYS: readonly Way[] = ["a pool", "max: 1", "a client", ...whyNoPooler() ? [] : ["PgBouncer" as const]];
+export const WAYS: readonly Way[] = [
+  "a pool",
+  "max: 1",
+  "a client",
+  ...whyNoPooler() ? [] : ["PgBouncer" as const],
+];
 
 /** Create it inside `describe`. */
 export class TestServer {

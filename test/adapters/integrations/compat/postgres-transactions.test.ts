@@ -25,21 +25,26 @@ describe.skipIf(whyNoCluster())("transactions", () => {
   beforeEach(async () => void await server.cluster.primary.query("delete from notes"));
 
   describe.each(WAYS)("on %s", (way) => {
-    test.each(Object.entries(MIGRATORS))("Drizzle %s runs a file that commits", async (version, migrate) => {
-      const sql = await openOn(way, { onnotice() {} });
-      await sql.unsafe("drop schema if exists shop cascade");
-      using folder = migrationsOf([
-        "create type shop.state as enum ('new'); create table shop.orders (state shop.state)",
-        "COMMIT;",
-        "BEGIN; alter type shop.state add value 'paid'; COMMIT; insert into shop.orders values ('paid')",
-        "create index concurrently by_state on shop.orders (state)",
-      ], version);
-      const config = { migrationsFolder: folder.migrationsFolder, migrationsSchema: "shop" };
-      await migrate(sql as never, config as never);
-      await migrate(sql as never, config as never);
-      expect(await sql`select state, to_regclass('shop.by_state')::text as index from shop.orders`)
-        .toEqual([{ state: "paid", index: "shop.by_state" }]);
-    });
+    test.each(Object.entries(MIGRATORS))(
+      "Drizzle %s runs a file that commits",
+      async (version, migrate) => {
+        const sql = await openOn(way, { onnotice() {} });
+        await sql.unsafe("drop schema if exists shop cascade");
+        using folder = migrationsOf([
+          "create type shop.state as enum ('new'); create table shop.orders (state shop.state)",
+          "COMMIT;",
+          "BEGIN; alter type shop.state add value 'paid'; COMMIT; insert into shop.orders values ('paid')",
+          "create index concurrently by_state on shop.orders (state)",
+        ], version);
+        const config = { migrationsFolder: folder.migrationsFolder, migrationsSchema: "shop" };
+        await migrate(sql as never, config as never);
+        await migrate(sql as never, config as never);
+        expect(
+          await sql`select state, to_regclass('shop.by_state')::text as index from shop.orders`,
+        )
+          .toEqual([{ state: "paid", index: "shop.by_state" }]);
+      },
+    );
 
     test("after a commit, a failure says that a part is stored", async () => {
       const sql = await openOn(way);
@@ -68,7 +73,9 @@ describe.skipIf(whyNoCluster())("transactions", () => {
       const result = await sql.begin(async (tx) => {
         await tx.begin((inner) => add(inner, 1));
         await failureOf(tx.begin((inner) => [add(inner, 2), add(inner, 1)]));
-        expect((await failureOf(tx.begin("read only", () => {}))).code).toBe("NESTED_TRANSACTION_MODE");
+        expect((await failureOf(tx.begin("read only", () => {}))).code).toBe(
+          "NESTED_TRANSACTION_MODE",
+        );
         return await tx.begin(async (inner) => {
           await add(inner, 3);
           await inner.rollback();
@@ -120,9 +127,10 @@ describe.skipIf(whyNoCluster())("transactions", () => {
 
     test("a batch joins an open transaction, and no statement beside it joins the batch's own", async () => {
       const sql = await openOn(way);
-      using one = await sql.reserve();
+      const one = await sql.reserve();
       await Promise.all([one`begin`, one.batch([add(one, 1)]), one`rollback`]);
       await Promise.allSettled([one.batch([add(one, 2), add(one, 2)]), add(one, 3)]);
+      one.release();
       await failureOf(sql.begin((tx) => [tx.batch([add(tx, 4)]), add(tx, 3)]));
       expect(await stored()).toEqual([3]);
     });
@@ -137,7 +145,9 @@ describe.skipIf(whyNoCluster())("transactions", () => {
         await tx`commit`;
       });
       const tenants = await Promise.all(
-        [1, 2, 3].map(() => sql.begin((tx) => tx`select current_setting('app.tenant', true) as name`)),
+        [1, 2, 3].map(() =>
+          sql.begin((tx) => tx`select current_setting('app.tenant', true) as name`)
+        ),
       );
       expect(tenants.flat().filter(({ name }) => name)).toEqual([]);
     },
@@ -147,22 +157,26 @@ describe.skipIf(whyNoCluster())("transactions", () => {
     const db = server.client(server.url);
     const sql = open({}, db.session({ settings: { "app.tenant": "ann" } }) as never);
     const rows = await sql.begin(async (tx) => {
-      await tx.unsafe("create temp table kept as select 1 as n; commit");
+      await tx`create temp table kept as select 1 as n`;
+      await tx`commit`;
       return await tx`select n, current_setting('app.tenant') as name from kept`;
     });
     expect(rows).toEqual([{ n: 1, name: "ann" }]);
   });
 
-  test.each([10, 1])("with max: %i, a commit on a lost connection is not sent on another", async (max) => {
-    const sql = open({ max, ...server.named() });
-    await failureOf(sql.begin(async (tx) => {
-      await add(tx, 1);
-      await server.terminate();
-      await tx`commit`.catch(() => {});
-      await add(tx, 2);
-    }));
-    expect(await sql`table notes`).toEqual([]);
-  });
+  test.each([10, 1])(
+    "with max: %i, a commit on a lost connection is not sent on another",
+    async (max) => {
+      const sql = open({ max, ...server.named() });
+      await failureOf(sql.begin(async (tx) => {
+        await add(tx, 1);
+        await server.terminate();
+        await tx`commit`.catch(() => {});
+        await add(tx, 2);
+      }));
+      expect(await sql`table notes`).toEqual([]);
+    },
+  );
 
   test("with max: 1, a lost connection ends a transaction or reservation that still waits", async () => {
     const sql = open({ max: 1, ...server.named() });

@@ -25,7 +25,8 @@ export async function postgresProgram(sql: Sql): Promise<object> {
   const stored = await sql`select n from items where id = ${id}`;
   const { types, columns } = await sql`select n from items where id = ${id}`.describe();
   const described = [types, columns.map(({ name }) => name)];
-  const copy = await sql.unsafe(`copy (select n from items where id = '${id}') to stdout`).readable();
+  const copy = await sql.unsafe(`copy (select n from items where id = '${id}') to stdout`)
+    .readable();
   let copied = "";
   for await (const line of copy) copied += line;
   const at = row?.["at"].getTime();

@@ -3,6 +3,7 @@
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { ResponseLimit } from "../../../../adapters/apps/http/results/response-limit.ts";
+import { queryReadOnly } from "../../../../src/read-only-query.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Client, Server } from "./stage.ts";
 
@@ -36,7 +37,7 @@ function ask({ db }: Client, action: Action, id: number): Promise<unknown> {
   const limit = new ResponseLimit(LIMITS, { isReadOnly: true, ifCancelled: () => "yes" });
   const result = action === "plain read"
     ? db.query(TEXT, params)
-    : db.session()["~queryReadOnly"](TEXT, params, { readOnly: true }, { raw: false, limit })
+    : queryReadOnly(db.session(), { text: TEXT, params }, { readOnly: true }, { raw: false, limit })
       .then((one): unknown => one && JSON.parse(limit.body(one).text));
   return result.catch((error: Error) => {
     const exceeds = /more (rows|bytes) than the limit/.exec(error.message)?.[1];

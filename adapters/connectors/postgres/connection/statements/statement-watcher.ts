@@ -15,7 +15,7 @@ import { textProblem } from "../../../../shared/postgres/protocol/unsendable.ts"
 import { TextFacts } from "../../../../shared/postgres/sql/text-facts.ts";
 import { typeHint } from "../../../../shared/postgres/types/typed-value.ts";
 import { pause } from "../../../../shared/web/wait.ts";
-import { RESENDS } from "../cancel.ts";
+import { interrupt, RESENDS } from "../cancel.ts";
 import type { Pipeline, Request } from "../pipeline.ts";
 import type { Step } from "../step.ts";
 import { Plan, Statement } from "./plan.ts";
@@ -100,6 +100,7 @@ export class StatementWatcher implements StatementHook {
 
   async #interrupt(pipeline: Pipeline, timeoutMs: number, onSent: () => void): Promise<boolean> {
     const deadlineAt = performance.now() + timeoutMs;
+    const { target, socket: statementSocket } = pipeline.parts;
     for (let sent = 1; requestsOf(pipeline).some((one) => this.#runsIn(one)); sent++) {
       const leftMs = deadlineAt - performance.now(), { key } = pipeline.status;
       if (leftMs <= 0) return false;
@@ -109,8 +110,8 @@ export class StatementWatcher implements StatementHook {
         // While the answer is unread, the connection takes no further statement that the request could hit.
         const { promise: passed, resolve: resume } = Promise.withResolvers<void>();
         pipeline.pause({ drained: () => passed });
-        const isLate = await pipeline.parts.interrupt(key, leftMs).then(() => false, isTimeout);
-        if (isLate) return false;
+        const asked = interrupt(target.address, { key, statementSocket }, leftMs);
+        if (await asked.then(() => false, isTimeout)) return false;
         resume();
         onSent();
       }

@@ -74,7 +74,6 @@ async function play(turns: readonly Buffer[], cuts: readonly number[] = []): Pro
     target: readOptions("postgres://u@localhost/d").target,
     socket: socket as unknown as Socket,
     account: { user: "u", password: "", database: "d" },
-    interrupt: () => Promise.resolve(),
     cancel: () => {},
     lags: new Lags(),
     refusals: new Refusals(),

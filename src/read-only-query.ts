@@ -1,32 +1,47 @@
 /**
  * One query in a read-only transaction that the connector begins and rolls back in the same round trip. It is routed and
- * retried as a read, and fails as a transaction does.
+ * retried as a read, and fails as a transaction does. Only `holdfast/hono` uses it.
  *
  * @module
  */
 
-import { query } from "../call/query.ts";
-import type { Batch } from "../call/state.ts";
-import { DeadlineError, isHoldfastError } from "../errors.ts";
-import { changed, type Failure } from "../model/failure.ts";
-import type { Answer, Result } from "../model/result.ts";
-import type { BoundText } from "../model/transaction.ts";
-import { statementOf, traced } from "../observability/trace.ts";
-import { classifyFailure } from "../outcomes/classify-failure.ts";
-import { asFailure } from "../pool/pool-failure.ts";
-import type { SessionScope } from "../sessions/state.ts";
-import { planFor } from "../statement/statement-cache.ts";
-import { checkStatement, planOfBatch } from "./batch.ts";
-import { runsSteps } from "./steps.ts";
-import type { TransactionCall } from "./queued-statement.ts";
-import { tooLate } from "./transaction-connection.ts";
-import { type RunRequest, send } from "../pool/send.ts";
-import type { DriverOptions } from "../ports/connector.ts";
-import { isPureRead } from "../statement/classify.ts";
-import { STATEMENT } from "../outcomes/outcome.ts";
+import { query } from "./call/query.ts";
+import type { Batch } from "./call/state.ts";
+import { DeadlineError, isHoldfastError } from "./errors.ts";
+import { changed, type Failure } from "./model/failure.ts";
+import type { Answer, Result } from "./model/result.ts";
+import type { BoundText } from "./model/transaction.ts";
+import { statementOf, traced } from "./observability/trace.ts";
+import type { TransactionOptions } from "./options/call.ts";
+import { readSql } from "./options/statement.ts";
+import { classifyFailure } from "./outcomes/classify-failure.ts";
+import { asFailure } from "./pool/pool-failure.ts";
+import type { Session } from "./session.ts";
+import type { SessionScope } from "./sessions/state.ts";
+import { planFor } from "./statement/statement-cache.ts";
+import { checkStatement, planOfBatch } from "./transactions/batch.ts";
+import { runsSteps } from "./transactions/steps.ts";
+import type { TransactionCall } from "./transactions/queued-statement.ts";
+import { tooLate } from "./transactions/transaction-connection.ts";
+import { type RunRequest, send } from "./pool/send.ts";
+import type { DriverOptions } from "./ports/connector.ts";
+import { isPureRead } from "./statement/classify.ts";
+import { STATEMENT } from "./outcomes/outcome.ts";
 
-/** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */
+/** Resolves to `undefined`, with nothing sent, if a connector cannot do this, or the session has settings. */
 export async function queryReadOnly(
+  session: Session,
+  { text, params }: { readonly text: string; readonly params: readonly unknown[] | undefined },
+  options: TransactionOptions,
+  read: DriverOptions,
+): Promise<Result | undefined> {
+  if (session["~defaults"].settings !== undefined) return undefined;
+  const call = await session["~transactionCall"](options);
+  const given = readSql(session["~statementOwner"], text, params);
+  return await runReadOnly(session["~parts"].scope, given, call, read);
+}
+
+async function runReadOnly(
   scope: SessionScope,
   given: BoundText,
   call: TransactionCall,
