@@ -18,8 +18,9 @@ import { withEscapedPassword } from "../../../shared/postgres/config/hyperdrive.
 import { foreignOptions } from "../../../shared/postgres/config/postgres-js-options.ts";
 import { readTransform, type Transform } from "../../../shared/postgres/types/transform.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
-import { type Converters, convertersOf } from "./converters.ts";
-import { withOwnOptions } from "./errors.ts";
+import { type Converters, convertersOf, type OwnParsers } from "./converters.ts";
+import { refusal, withOwnOptions } from "./errors.ts";
+import { NamedTypes, namesIn, typesByOid } from "./named-types.ts";
 import { readDirectServer, readServer, secondsToMs, type Server } from "./server.ts";
 import type { CustomTypes, Options, ParsedOptions, PostgresType } from "./types.ts";
 
@@ -47,8 +48,16 @@ export interface Config extends Transform, Converters {
   readonly limit: Limit;
   /** Converts the names that `sql(…)` is given. */
   readonly toColumn: (name: string) => string;
+  /** With `transform.json`: converts the keys of the documents that are sent. */
+  readonly toJsonKey: ((key: string) => string) | undefined;
+  /** Whether a parameter has the type of its value, as in postgres.js 3. `infer: false` leaves that to the server. */
+  readonly infers: boolean;
   /** The types that the application converts itself, by their OIDs. */
   readonly customTypes: ReadonlyMap<number, PostgresType>;
+  /** Those that it has given by name. */
+  readonly namedTypes?: NamedTypes;
+  /** Those of one statement. */
+  readonly ownParsers?: OwnParsers | undefined;
   /** Asks for the OIDs of types that were given by name, before a call. `undefined`: they are known. */
   readonly lookUpTypes?: (session: Session) => Promise<void> | undefined;
 }
@@ -66,27 +75,29 @@ const DEFAULTS = {
   debug: false,
   query_timeout: 0,
   queue_timeout: 0,
+  cancel_timeout: 5,
+  min: 0,
+  infer: null,
   target_session_attrs: null,
-};
-
-const LEFT_OUT: Readonly<Record<string, string>> = {
-  socket: 'Give a host and a port, or use the Pool of "holdfast/pg" with its option stream',
-  open: "Give a host and a port",
+  // These only tune mechanisms of postgres.js, or belong to `subscribe()`.
+  scheduler: true,
+  publications: "alltables",
+  slot: null,
 };
 
 export function readConfig(url: string | undefined, given: Options): Config {
-  const problems: OptionProblem[] = Object.entries(LEFT_OUT)
-    .filter(([name]) => Reflect.get(given, name) !== undefined)
-    .map(([path, advice]) => ({ path, value: "one", allowed: `no value. ${advice}` }));
+  const problems: OptionProblem[] = Reflect.get(given, "open") === undefined
+    ? []
+    : [{ path: "open", value: "one", allowed: "no value. Use the option socket" }];
   const read = (text: string | undefined, into: OptionProblem[]) =>
     new Map(text ? readConnectionString(withEscapedPassword(text), "a URL", into) : []);
   const parts = read(url, problems);
   const hasAddress = Boolean(url || given.host || given.hostname || given.path);
-  problems.push(...foreignOptions(given, hasAddress), ...valueProblems(given, parts));
+  problems.push(...foreignOptions(given, hasAddress));
   const merged = { ...withInherited(given), ...settingsOf(given, parts) };
   const hasIdleTimeout = (given.timeout ?? given.idle_timeout ?? undefined) !== undefined ||
     Boolean(parts.get("idle_timeout") || readVariable("PGIDLE_TIMEOUT"));
-  for (const name of Object.keys(DEFAULTS)) parts.delete(name);
+  for (const name of [...Object.keys(DEFAULTS), "backoff"]) parts.delete(name);
   const server = readServer(merged, parts, problems), options = { ...merged, ...server.shown };
   const ofDirect: OptionProblem[] = [], timeoutMs = secondsToMs(options.query_timeout);
   const target = {
@@ -104,22 +115,6 @@ export function readConfig(url: string | undefined, given: Options): Config {
     ...ofDirect.map((one) => ({ ...one, path: one.path.replace(/^url/, "directUrl") })),
   );
   return configOf(target, options, problems);
-}
-
-/** The options of postgres.js 4 that would give other values than those of version 3. */
-function valueProblems(given: Options, parts: ReadonlyMap<string, string>): OptionProblem[] {
-  const problems = Object.entries(given.types ?? {})
-    .filter(([, { to, from }]) => [to, from].flat().some((type) => /\D/.test(String(type ?? ""))))
-    .map(([name]) => ({
-      path: `types.${name}`,
-      value: "a type's name",
-      allowed: "its OID, from select 'name'::regtype::oid",
-    }));
-  if (String(given.infer ?? parts.get("infer") ?? readVariable("PGINFER")) === "false") {
-    const allowed = 'true. For times in UTC, set timestamp: "utc"';
-    problems.push({ path: "infer", value: "false", allowed });
-  }
-  return problems;
 }
 
 /** The options that shape a client are the client's own. */
@@ -156,32 +151,48 @@ function configOf(
   options: Config["options"],
   problems: OptionProblem[],
 ): Config {
-  const { transform, types } = options;
-  const { column, value, row } = readTransform(withoutUndefined(transform), problems) ?? {};
+  const { transform, types } = options, json: unknown = transform?.json;
+  const { column, value, row } = readTransform(forResults(transform), problems) ?? {};
   if (problems.length > 0) {
     throw new OptionError(
       problems.map((one) => ({ ...one, allowed: withOwnOptions(one.allowed) })),
     );
   }
   const customTypes = new Map(
-    Object.values(types ?? {}).flatMap((one) =>
+    Object.values(typesByOid(types)).flatMap((one) =>
       [one.to, one.from].flat().map((type) => [Number(type), one] as const)
     ),
   );
-  const { to: toColumn = (name: string) => name } = {
-    ...transform?.column as { to?: (name: string) => string },
-  };
-  return {
+  const { to } = { ...transform?.column as { to?: (name: string) => string } };
+  const config = {
     target,
     options,
     column,
     value,
     row,
     limit: "server" in target ? target.limit : {},
-    toColumn,
+    toColumn: to ?? ((name: string) => name),
+    toJsonKey: json === true ? to : undefined,
+    infers: (options.infer as unknown) !== false,
     customTypes,
     ...convertersOf(options, customTypes),
   };
+  return { ...config, ...namedTypesOf(config) };
+}
+
+function namedTypesOf(config: Config): Pick<Config, "namedTypes" | "lookUpTypes"> {
+  const { options: { types, fetch_types: fetches }, limit } = config;
+  const named = Object.values(types ?? {}).filter((one) => namesIn(one).length > 0);
+  if (named.length === 0) return {};
+  if (!fetches) {
+    throw refusal(
+      "TYPE_NOT_FOUND",
+      "A type that is given by name cannot be looked up with fetch_types: false",
+      ": remove that option, or give the type's OID",
+    );
+  }
+  const namedTypes = new NamedTypes(named, config, limit);
+  return { namedTypes, lookUpTypes: namedTypes.lookUp };
 }
 
 /** postgres.js also reads the getters of a class, as a Hyperdrive binding may have them. */
@@ -192,15 +203,19 @@ function withInherited(given: Options): Options {
   return { ...given, ...Object.fromEntries(inherited) };
 }
 
-/** The tag applies `transform.undefined` itself, to each statement's values. */
-function withoutUndefined(transform: Options["transform"]): Options["transform"] {
-  return typeof transform === "string" ? transform : { ...transform, undefined };
+/** The tag applies `transform.undefined` and `json: true` itself, to each statement's values. */
+function forResults(transform: Options["transform"]): Options["transform"] {
+  if (typeof transform === "string") return transform;
+  const { json, value } = transform ?? {}, from = typeof value === "function" ? value : value?.from;
+  // Only `postgres.camel` and its relatives have that mark. A function of the program's own stays.
+  const leavesKeys = json === false && Reflect.get(Object(from), "keys") === true;
+  return { ...transform, undefined, json: undefined, value: leavesKeys ? undefined : value };
 }
 
 function settingsOf(
   given: Options,
   parts: ReadonlyMap<string, string>,
-): Pick<ParsedOptions, "max"> {
+): Pick<ParsedOptions, "max"> & Record<string, unknown> {
   const aliases = { idle_timeout: given.timeout, prepare: given.no_prepare ? false : undefined };
   const all: Record<string, unknown> = {};
   for (const [name, usual] of Object.entries(DEFAULTS)) {
@@ -209,14 +224,25 @@ function settingsOf(
       : `PG${name.toUpperCase()}`;
     const text = parts.get(name) || readVariable(variable) || usual;
     const own: unknown = Reflect.get(aliases, name) ?? Reflect.get(given, name);
-    all[name] = own !== undefined ? own : text !== "false" && text !== "disable" && text;
+    const value = own !== undefined ? own : text !== "false" && text !== "disable" && text;
+    all[name] = typeof usual === "number" && typeof value === "string" ? Number(value) : value;
   }
-  return { ...all, max: Math.floor(Number(all["max"])) };
+  const infer = all["infer"] === null ? undefined : String(all["infer"]) === "true";
+  return {
+    ...all,
+    max: Math.floor(Number(all["max"])),
+    infer,
+    ...all["target_session_attrs"] === "any" && { target_session_attrs: null },
+    // postgres.js 4 then reads and writes a `timestamp` in UTC.
+    ...infer === false && { timestamp: given.timestamp ?? "utc" },
+  };
 }
 
 function poolOf(options: ParsedOptions): PoolOptions {
+  const min = Math.min(Number(Reflect.get(options, "min")), options.max);
   return {
     max: options.max,
+    ...min !== 0 && { min },
     maxPipeline: Math.min(Math.max(Number(options.max_pipeline), 1), 1_000),
     pipelineWrites: true,
     idleTimeoutMs: secondsToMs(options.idle_timeout),

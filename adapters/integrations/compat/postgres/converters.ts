@@ -12,8 +12,9 @@ import type { Field, ValueFormat } from "../../../../src/model/result.ts";
 import { kindOf } from "../../../../src/model/values/parameter-rule.ts";
 import { readArray } from "../../../shared/postgres/types/arrays.ts";
 import { BUILT_IN } from "../../../shared/postgres/types/codecs.ts";
+import type { Transform } from "../../../shared/postgres/types/transform.ts";
 import { isJson } from "../../../shared/postgres/types/type-oids.ts";
-import type { PostgresType } from "./types.ts";
+import type { Column, PostgresType } from "./types.ts";
 
 type Parser = (text: string) => unknown;
 type Serializer = (value: unknown) => unknown;
@@ -28,6 +29,26 @@ export interface Converters {
 interface Reading extends Converters {
   readonly options: { readonly fetch_types?: boolean | undefined };
   readonly customTypes: ReadonlyMap<number, PostgresType>;
+  readonly column?: ((name: string) => string) | undefined;
+  readonly ownParsers?: OwnParsers | undefined;
+}
+
+/** The argument of `.parsers()`: parsers by type OID, or a function that picks one for a column. `null`: the text. */
+export type OwnParsers =
+  | Readonly<Record<number, Parser | null | undefined>>
+  | ((column: Column & { readonly parser: Parser }, at: number) => Parser | null | undefined);
+
+/** For `.parsers()` of postgres.js 4. They do not apply to raw rows, nor to the elements of an array. */
+export function withParsers<Config extends Reading>(
+  config: Config,
+  parsers: OwnParsers | null | undefined,
+): Config {
+  return { ...config, ownParsers: parsers || undefined };
+}
+
+/** For `.transform(false)` of postgres.js 4. Names and values that are sent are still converted. */
+export function withoutTransform<Config extends Transform>(config: Config): Config {
+  return { ...config, column: undefined, value: undefined, row: undefined };
 }
 
 const builtIn = /* @__PURE__ */ lazy((): Converters => ({
@@ -94,9 +115,25 @@ function replacedParser(
   return ofElement && ((text) => readArray(text, ofElement, delimiter));
 }
 
+/** As `replacedParser`, with the statement's own parsers. */
+function pickedParser(field: Field, at: number, reading: Reading): Parser | undefined {
+  const { ownParsers: own, column } = reading, { name, type, origin } = field;
+  const usual = replacedParser(field, reading);
+  if (typeof own !== "function") return own && type in own ? own[type] || String : usual;
+  const parser = parserOf(field, reading) ?? String;
+  const picked = own({
+    name: column ? column(name) : name,
+    type,
+    table: origin?.table ?? 0,
+    number: origin?.column ?? 0,
+    parser,
+  }, at);
+  return picked === parser ? usual : picked || String;
+}
+
 /** Whether a column may need another parser than the driver's. */
-export function replacesParsers({ parsers, options }: Reading): boolean {
-  return !options.fetch_types || Object.keys(parsers).length > 0;
+export function replacesParsers({ parsers, options, ownParsers }: Reading): boolean {
+  return ownParsers !== undefined || !options.fetch_types || Object.keys(parsers).length > 0;
 }
 
 /** Reads those columns again from their texts. The rows have to be lists. */
@@ -106,7 +143,7 @@ export function rowCorrection(reading: Reading): NonNullable<ValueFormat["correc
     if (fields !== described) {
       described = fields;
       replaced = fields.flatMap((field, at) => {
-        const parse = replacedParser(field, reading);
+        const parse = pickedParser(field, at, reading);
         return parse ? [[at, parse]] : [];
       });
     }

@@ -1,129 +1,104 @@
 /**
- * Makes holdfast's fragments of a template. `sql(…)` becomes names or values, by the last keyword before it.
+ * Makes holdfast's fragments of a template, and finds the position of each `sql(…)` in it.
  *
  * @module
  */
 
-import { UsageError } from "../../../../mod.ts";
-import { EMPTY, identifier, raw } from "../../../../src/statement/tag/compose.ts";
 import {
   checkedText,
+  Fragment,
   fragment,
+  isSqlFragment,
   type SqlFragment,
-  withRewrite,
 } from "../../../../src/statement/tag/fragment.ts";
-import { refusal } from "./errors.ts";
-import type { Row } from "./types.ts";
+import { ClauseReader, type Position } from "./clauses.ts";
+import { Dynamic } from "./dynamic.ts";
 
-/** Fails if it is awaited, as `await sql("select …")` is whose tag was forgotten. */
-export class NoStatement {
-  // oxlint-disable-next-line unicorn/no-thenable -- see above
-  then(): never {
-    throw refusal("NOT_TAGGED_CALL", "This is no statement: write sql`…`, or sql.unsafe(text)");
+const NO_TEXT: readonly string[] = [""], NO_VALUES: readonly unknown[] = [];
+/** What cannot continue an assignment. */
+const AFTER_ITEM = /^\s*(?:[,;)]|(?:where|from|returning|when)\b)/i;
+
+/** One `sql(…)` in a template. It reads its rows when the statement runs, so that an error is the statement's rejection. */
+class Slot extends Fragment {
+  readonly helper: Dynamic;
+  position: Position | undefined;
+  readonly #textAfter: string | undefined;
+
+  /** @param textAfter `undefined` at the end of the template */
+  constructor(helper: Dynamic, textAfter: string | undefined) {
+    super("text", NO_TEXT, NO_VALUES);
+    this.helper = helper;
+    this.#textAfter = textAfter;
   }
 
-  catch(): never {
-    return this.then();
-  }
-
-  finally(): never {
-    return this.then();
-  }
-}
-
-/** The result of `sql(…)`. */
-export class Dynamic extends NoStatement {
-  readonly first: unknown;
-  readonly rest: readonly unknown[];
-  readonly #toColumn: (name: string) => string;
-
-  constructor(first: unknown, rest: readonly unknown[], toColumn: (name: string) => string) {
-    super();
-    this.first = first;
-    this.rest = rest;
-    this.#toColumn = toColumn;
-  }
-
-  /** Its fragment after a keyword. */
-  after(keyword: string | undefined): SqlFragment {
-    const { first, rest } = this;
-    if (typeof first === "string") return this.#names([first, ...rest]);
-    if (typeof first !== "object" || first === null) {
-      throw new UsageError(
-        `sql(…) takes a name, a list or an object, and was given ${
-          first === null ? "null" : typeof first
-        }`,
-      );
-    }
-    const isList = Array.isArray(first);
-    const hasRows = isList && (keyword === "insert" || Array.isArray(first[0]));
-    const rows = (hasRows ? first : [first]) as Row[];
-    const columns = rest.length > 0 ? rest.flat() as string[] : Object.keys(rows[0] ?? {});
-    const tuples = () =>
-      list(rows.map((row) => list(columns.map((name) => valueOf(row[name])), "(", ")")));
-    const pairs = (pair: (name: SqlFragment, value: unknown) => SqlFragment) =>
-      list(columns.map((name) => pair(this.#names([name]), valueOf((first as Row)[name]))));
-    switch (keyword) {
-      case "insert":
-        if (rows.length === 0) throw new UsageError("sql(…) was given no row to insert");
-        return fragment(["(", ")values", ""], [this.#names(columns), tuples()]);
-      case "update":
-        return pairs((name, value) => fragment(["", "=", ""], [name, value]));
-      case "in":
-      case "values":
-        return keyword === "in" && columns.length === 0 ? raw("(null)") : tuples();
-      case undefined:
-      default:
-        if (isList) return this.#names(first);
-        if (keyword === undefined) {
-          throw new UsageError(
-            "sql(object) needs insert, update or select before it in its template",
-          );
-        }
-        return pairs((name, value) => fragment(["", " as ", ""], [value, name]));
-    }
-  }
-
-  #names(names: readonly unknown[]): SqlFragment {
-    return list(names.map((name) => {
-      if (typeof name === "string") return identifier(...this.#toColumn(name).split("."));
-      throw new UsageError(
-        "Here sql([…]) stands for names. For values write `in ${sql(list)}`, without parentheses",
-      );
-    }));
+  rewrite(): SqlFragment {
+    const after = this.#textAfter;
+    return this.helper.at(this.position, after === undefined || AFTER_ITEM.test(after));
   }
 }
 
-function valueOf(value: unknown): unknown {
-  return value instanceof Dynamic ? value.after("values") : value;
-}
+/** A template with a helper that needs its position. The outermost one finds those of all that are nested in it. */
+class Template extends Fragment {
+  isLocated = false;
 
-function list(items: readonly unknown[], open = "", close = ""): SqlFragment {
-  if (items.length === 0) return raw(open + close);
-  return fragment([open, ...items.slice(1).map(() => ","), close], items);
+  /** A statement on the application's client copies it. */
+  readonly rewrite = (): undefined => {
+    if (!this.isLocated) locateHelpers(this);
+  };
 }
-
-/** An opening parenthesis counts too, as before the columns of an insert. */
-const KEYWORDS = /(?<=^|[\s(])(?:insert|update|values|in|select|returning|as|\()(?=$|[\s(])/gi;
 
 export function templateOf(strings: readonly string[], values: readonly unknown[]): SqlFragment {
-  const parts = strings.map(checkedText), whole = fragment(parts, values);
-  if (!values.some((value) => value instanceof Dynamic)) return whole;
-  // Only the text of this template counts, with what is nested in it.
-  return withRewrite(whole, ({ textBefore: { length: start } }) =>
-    fragment(
-      parts,
-      values.map((value) =>
-        value instanceof Dynamic
-          ? withRewrite(EMPTY, ({ textBefore }) =>
-            value.after(
-              typeof value.first === "string" ? undefined : lastKeyword(textBefore.slice(start)),
-            ))
-          : value
-      ),
-    ));
+  const parts = strings.map(checkedText);
+  if (!values.some((value) => value instanceof Dynamic)) return fragment(parts, values);
+  const textAfter = (at: number): string | undefined =>
+    at === values.length - 1 && parts[at + 1]?.trim() === "" ? undefined : parts[at + 1];
+  const whole = fragment(
+    parts,
+    values.map((value, at) => value instanceof Dynamic ? new Slot(value, textAfter(at)) : value),
+  );
+  return values.some((value) => value instanceof Dynamic && !value.isName)
+    ? new Template("text", whole.parts, whole.values)
+    : whole;
 }
 
-function lastKeyword(text: string): string | undefined {
-  return text.match(KEYWORDS)?.at(-1)?.toLowerCase();
+/** `` sql` and `.join(items)`` of postgres.js 4. It leaves out `false`, `null` and `undefined`, and adds no parentheses. */
+export function joined(
+  separator: SqlFragment,
+  items: Iterable<unknown>,
+): { text: SqlFragment; length: number } {
+  const kept = [...items].filter((item) => item !== false && item !== null && item !== undefined);
+  const values = kept.flatMap((item, at) => {
+    const value = item instanceof Dynamic ? templateOf(["", ""], [item]) : item;
+    return at === 0 ? [value] : [separator, value];
+  });
+  const parts = kept.length === 0 ? NO_TEXT : [" ", ...values.map(() => " ")];
+  return { text: fragment(parts, values), length: kept.length };
+}
+
+/**
+ * Only the text of a helper's own template counts, with what is nested in it. The text that `render` has written is not
+ * used, because reading that copies all of it each time.
+ */
+function locateHelpers(template: Template): void {
+  const reader = new ClauseReader();
+  const open = [{ of: template as SqlFragment, next: 0, start: 0 }];
+  for (let cursor = open.at(-1); cursor !== undefined; cursor = open.at(-1)) {
+    const { of, next, start } = cursor, value = of.values[next];
+    cursor.next++;
+    reader.write(of.kind === "identifier" ? '"name"' : of.parts[next] ?? "");
+    if (next >= of.values.length) {
+      if (of instanceof Template) of.isLocated = true;
+      open.pop();
+    } else if (value instanceof Slot) reader.write(locate(value, reader, start));
+    else if (isSqlFragment(value)) open.push({ of: value, next: 0, start: reader.length });
+    else reader.write("$1 ");
+  }
+}
+
+/** Returns a text that has the same effect on later helpers as this one's. */
+function locate(slot: Slot, reader: ClauseReader, start: number): string {
+  if (slot.helper.isName) return '"name"';
+  const position = reader.position(start);
+  slot.position ??= position;
+  return position.clause === "insert" ? "()values()" : '"name"';
 }

@@ -5,10 +5,10 @@
  * @module
  */
 
-import { isHoldfastError, UsageError } from "../../../../mod.ts";
+import { isHoldfastError } from "../../../../mod.ts";
 import { quietly } from "../../../../src/model/quietly.ts";
 import type { ValueFormat } from "../../../../src/model/result.ts";
-import { flawless, flawOf, LONE_SURROGATE } from "../../../../src/model/values/parameter-rule.ts";
+import { flawOf, LONE_SURROGATE } from "../../../../src/model/values/parameter-rule.ts";
 import { MAX_PARAMS } from "../../../../src/statement/tag/fragment.ts";
 import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/arrays.ts";
 import { BUILT_IN, dateCodecs, isDocumentText } from "../../../shared/postgres/types/codecs.ts";
@@ -28,27 +28,15 @@ import {
 } from "../../../shared/postgres/types/type-oids.ts";
 import { type TimeZone, timeZoneOf } from "../../../shared/postgres/types/time-zone.ts";
 import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.ts";
-import { hexOf, parameterText } from "../../../shared/postgres/types/value-text.ts";
+import { parameterText } from "../../../shared/postgres/types/value-text.ts";
 import type { Config } from "./config.ts";
 import { ownFor, serialized } from "./converters.ts";
 import { refusal } from "./errors.ts";
-import { NoStatement } from "./fragments.ts";
+import { isTypeName } from "./named-types.ts";
+import { temporalType } from "./temporal.ts";
 import { TimeWithOffset } from "./time-with-offset.ts";
-
-/** A value with its type, in the shape that the driver knows from postgres.js. */
-export class Typed extends NoStatement {
-  readonly value: unknown;
-  readonly type: number | undefined;
-  /** Says that `type` is that of the elements. */
-  readonly array: object | undefined;
-
-  constructor(value: unknown, type: number | undefined, array?: object) {
-    super();
-    this.value = value;
-    this.type = type;
-    this.array = array;
-  }
-}
+import { Typed } from "./typed.ts";
+import { textFor } from "./value-texts.ts";
 
 /** `sql.array()` */
 export function arrayOf(...given: unknown[]): Typed {
@@ -66,18 +54,22 @@ function undefinedValue(): Error {
   );
 }
 
-/** What PostgreSQL reads as a boolean. postgres.js sends false for all but `true` itself. */
-const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i,
-  FALSE_TEXT = /^(?:f|false|n|no|off|0|)$/i;
+/** What PostgreSQL reads as true. postgres.js 3 sends false for it. */
+const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i;
+/** The pseudo-type of a literal. The server infers the type, and the value is that type's text. */
+const UNKNOWN = 705;
+
+class Literal extends Typed {}
 
 /** The values of one statement. */
 export class StatementValues implements ValueFormat {
-  readonly values: readonly unknown[];
+  #values: readonly unknown[];
+  /** The given values, while the types that are given by name are not known. */
+  #unresolved: readonly unknown[] | undefined;
   #refusal: unknown;
   readonly #config: Config;
-  readonly #convertsTimes: boolean;
   /** Those that the program has set, for any type. */
-  readonly #serializers: readonly Config["serializers"][number][];
+  #serializers: readonly Config["serializers"][number][] = [];
 
   constructor(given: readonly unknown[], config: Config) {
     if (given.length > MAX_PARAMS) {
@@ -87,33 +79,24 @@ export class StatementValues implements ValueFormat {
       );
     }
     this.#config = config;
-    this.#serializers = [...new Set(Object.values(config.serializers))];
-    this.#convertsTimes = !ownFor(config.serializers, TIMESTAMP) &&
-      !config.customTypes.has(TIMESTAMP);
-    this.values = [...given].map((one) => {
-      const value = this.#withFallback(one instanceof Typed ? one.value : one);
-      // `transform.undefined` does not apply to `sql.json(undefined)`.
-      if ((one instanceof Typed ? one.value : value) === undefined) {
-        throw undefinedValue();
-      }
-      if (one instanceof Typed) return new Typed(value, one.type, one.array);
-      // The program's serializer decides its zone, so the driver must not convert it.
-      if (isDate(value) && ownFor(config.serializers, TIMESTAMPTZ)) {
-        return new Typed(value, TIMESTAMPTZ);
-      }
-      const time = this.#convertsTimes && TimeWithOffset.of(value);
-      if (time) return time;
-      // The driver would send it as a text before it knows the type, or refuse it.
-      const isWrapped = dependsOnType(value) || this.#mayBeSerialized(value) ||
-        flawOf(value) === LONE_SURROGATE;
-      return isWrapped ? new Typed(value, 0) : value;
-    });
+    this.#values = this.#forDriver(given);
+    if (config.namedTypes?.areKnown === false) this.#unresolved = [...given];
+  }
+
+  /** Read it when the statement is sent: the lookup of types comes after the constructor. */
+  get values(): readonly unknown[] {
+    if (this.#unresolved && this.#config.namedTypes?.areKnown) {
+      this.#values = this.#forDriver(this.#unresolved);
+      this.#unresolved = undefined;
+    }
+    return this.#values;
   }
 
   /** Whether the driver might write a value in another way. Without a format it reads results faster. */
   get needsFormat(): boolean {
+    const { values } = this;
     return this.#serializers.length > 0 ||
-      this.values.some((value) =>
+      values.some((value) =>
         typeof value === "object" && value !== null && !isDate(value) &&
         !(value instanceof TimeWithOffset)
       );
@@ -134,6 +117,7 @@ export class StatementValues implements ValueFormat {
   ): string | undefined {
     const { serializers } = this.#config, value = unwrapped(given);
     const serialize = ownFor(serializers, declared) ?? ownFor(serializers, type);
+    if (given instanceof Literal) return String(value);
     try {
       return serialize && value !== null
         ? serialized(serialize, value, type)
@@ -150,13 +134,55 @@ export class StatementValues implements ValueFormat {
       : undefined;
   }
 
+  #forDriver(given: readonly unknown[]): unknown[] {
+    const { serializers, customTypes, infers } = this.#config;
+    this.#serializers = [...new Set(Object.values(serializers))];
+    const convertsTimes = infers && !ownFor(serializers, TIMESTAMP) && !customTypes.has(TIMESTAMP);
+    return [...given].map((one) => {
+      const value = this.#withFallback(one instanceof Typed ? one.value : one);
+      // `transform.undefined` does not apply to `sql.json(undefined)`.
+      if ((one instanceof Typed ? one.value : value) === undefined) {
+        throw undefinedValue();
+      }
+      if (one instanceof Typed) return this.#resolved(one, value);
+      const type = typeof value === "object" || !infers ? this.#declaredType(value) : undefined;
+      if (type !== undefined) return new Typed(value, type);
+      const time = convertsTimes && TimeWithOffset.of(value);
+      if (time) return time;
+      // The driver would send it as a text before it knows the type, or refuse it.
+      const isWrapped = dependsOnType(value) || this.#mayBeSerialized(value) ||
+        flawOf(value) === LONE_SURROGATE;
+      return isWrapped ? new Typed(value, 0) : value;
+    });
+  }
+
+  /** `undefined`: the driver chooses. */
+  #declaredType(value: unknown): number | undefined {
+    const { serializers, infers, options } = this.#config;
+    if (!infers) return typeHint(value) === 0 ? undefined : 0;
+    // The program's serializer decides its zone, so the driver must not convert it.
+    if (isDate(value)) return ownFor(serializers, TIMESTAMPTZ) && TIMESTAMPTZ;
+    // Without the option they have no type in either version, and suit JSON and a custom type too.
+    return options.infer === true ? temporalType(value) : undefined;
+  }
+
+  /** A name that the option `types` does not have leaves the type to the server, as in postgres.js. */
+  #resolved(one: Typed, value: unknown): Typed {
+    const { type, array } = one;
+    if (type === UNKNOWN && typeof value === "string") return new Literal(value, 0);
+    if (!isTypeName(type)) return one.with(value, type as number | undefined, array);
+    const found = this.#config.namedTypes?.find(type);
+    return one.with(value, (array ? found?.array : found?.type) ?? 0, undefined);
+  }
+
   #textOf(given: unknown, type: number, zone: TimeZone): string | undefined {
     const value = unwrapped(given);
     const { customTypes } = this.#config, element = ELEMENT_TYPES.get(type);
     if (value === null || customTypes.has(type)) return undefined;
     if (Array.isArray(value) && element !== undefined) return this.#arrayText(value, element, zone);
     // A plain string may be a `Date` that the client's option `timestamp` has converted.
-    return typeof given === "string" || isDate(given) ? undefined : textFor(value, type, zone);
+    if (typeof given === "string" || isDate(given)) return undefined;
+    return textFor(given, type, zone, this.#config);
   }
 
   #arrayText(list: readonly unknown[], element: number, zone: TimeZone): string | undefined {
@@ -164,9 +190,10 @@ export class StatementValues implements ValueFormat {
     if (items.includes(undefined)) throw undefinedValue();
     const own = ownFor(this.#config.serializers, element);
     const hasRule = own !== undefined || element === BOOL || DATE_TYPES.includes(element) ||
-      isJson(element) && items.some(isDocumentText);
+      isJson(element) && (items.some(isDocumentText) || this.#config.toJsonKey !== undefined);
     const hasObjects = items.some((one) =>
-      one instanceof Typed || STRING_TYPES.includes(element) && typeof one === "object"
+      typeof one === "object" &&
+      (one instanceof Typed || STRING_TYPES.includes(element) || temporalType(one) !== undefined)
     );
     if (!hasRule && !hasObjects) return undefined;
     const { serialize } = this.#config.customTypes.get(element) ?? {};
@@ -175,7 +202,7 @@ export class StatementValues implements ValueFormat {
     const textOf = (value: unknown): string | null => {
       if (own) return serialized(own, value, element);
       if (serialize) return String(serialize(value));
-      return textFor(value, element, zone) ?? (encode ?? parameterText)(value);
+      return textFor(value, element, zone, this.#config) ?? (encode ?? parameterText)(value);
     };
     return writeArray(list, (one) => textOf(unwrapped(one)), delimiterOf(element));
   }
@@ -191,31 +218,11 @@ export class StatementValues implements ValueFormat {
     const fallback: unknown = this.#config.options.transform?.undefined;
     if (value === undefined) return fallback;
     return Array.isArray(value) && fallback !== undefined
-      ? value.map((one) => this.#withFallback(one))
+      ? Array.from(value, (one) => this.#withFallback(one))
       : value;
   }
 }
 
 function dependsOnType(value: unknown): boolean {
   return typeof value === "string" ? TRUE_TEXT.test(value) || isDocumentText(value) : value === 1;
-}
-
-/** `undefined`: the driver writes the same, or postgres.js would fail. */
-function textFor(value: unknown, type: number, zone: TimeZone): string | undefined {
-  if (DATE_TYPES.includes(type)) return TimeWithOffset.of(value)?.textFor(type, zone);
-  // The driver would refuse the text of a document.
-  if (isJson(type) && typeof value === "string") return JSON.stringify(value);
-  if (type === BOOL && typeof value !== "boolean") {
-    if (FALSE_TEXT.test(String(value))) return "f";
-    throw new UsageError(
-      "A parameter for a boolean is none, and postgres.js would send false. Pass true or false",
-    );
-  }
-  if (!STRING_TYPES.includes(type) || typeof value !== "object" || value === null) return undefined;
-  // oxlint-disable-next-line typescript/no-base-to-string -- that is refused below
-  const text = value instanceof Uint8Array ? hexOf(value) : String(value);
-  if (!/\[object \w+\]/.test(text)) return flawless(text);
-  throw new UsageError(
-    "A parameter for a text is an object, and postgres.js would send [object Object]. Use JSON.stringify() or sql.json()",
-  );
 }

@@ -11,10 +11,13 @@ import type { Address } from "../../../shared/postgres/config/addresses.ts";
 import type { Conninfo } from "../../../shared/postgres/config/conninfo.ts";
 import { accountOf, readVariable } from "../../../shared/postgres/config/environment.ts";
 import { isHyperdriveHost } from "../../../shared/postgres/config/hyperdrive.ts";
-import type { PostgresOptions } from "../../../shared/postgres/config/options.ts";
+import type { PostgresOptions, Target } from "../../../shared/postgres/config/options.ts";
 import { readProtection } from "../../../shared/postgres/config/postgres-js-login.ts";
 import { conflictingSettings } from "../../../shared/postgres/config/postgres-js-options.ts";
 import { toMs } from "../../../shared/query-builders/session.ts";
+import { typesByOid } from "./named-types.ts";
+import { type OpenSocket, ownSocket } from "./own-socket.ts";
+import { passwordFilePath, passwordIn } from "./password-file.ts";
 import type { Options, ParsedOptions } from "./types.ts";
 
 export interface Server {
@@ -25,13 +28,17 @@ export interface Server {
   readonly acceptsClear: boolean;
   /** Whether `channel_binding=prefer` was asked for. */
   readonly prefersBinding: boolean;
+  /** The option `socket`, and the options that it is called with. */
+  readonly socket: { readonly open: OpenSocket; readonly options: object } | undefined;
+  /** Where a password may be, if none was given. */
+  readonly passwordFile: string | undefined;
 }
 
 /** `given` has the options that the URL's parameters stand for, and `url` does not have those. */
 export function readServer(given: Options, url: Conninfo, problems: OptionProblem[]): Server {
   const { ssl, tls, parameters, acceptsClear } = readProtection(given, url, problems);
   problems.push(...conflictingSettings(given.connection, url));
-  const { host, port } = addressOf(given, url), login = loginOf(given, url);
+  const { host, port } = addressOf(given, url, problems), login = loginOf(given, url);
   // What remains is for the connector: settings of the server, and libpq's parameters.
   const parts = new Map(parameters).set("host", host.join()).set("port", port.join());
   for (const name of ["user", "password", "dbname", "database"]) parts.delete(name);
@@ -44,8 +51,8 @@ export function readServer(given: Options, url: Conninfo, problems: OptionProble
     url: `postgres://?${new URLSearchParams([...parts]).toString()}`,
     user: login.user,
     password: login.pass ?? "",
-    database: login.database,
-    types: given.types ?? {},
+    ...login.database && { database: login.database },
+    types: typesByOid(given.types),
     tls,
     prepare: Boolean(given.prepare),
     keepAliveMs: secondsToMs(given.keep_alive),
@@ -58,9 +65,12 @@ export function readServer(given: Options, url: Conninfo, problems: OptionProble
     // postgres.js does nothing to bypass Hyperdrive's cache.
     ...host.some(isHyperdriveHost) && { cached: false },
   };
+  const shown = { host, port, ...login, ssl: ssl as Options["ssl"] };
   return {
     options,
-    shown: { host, port, ...login, ssl: ssl as Options["ssl"] },
+    shown,
+    socket: socketOf({ ...given, ...shown }, problems),
+    passwordFile: login.pass ? undefined : passwordFilePath(),
     acceptsClear,
     prefersBinding: parameters.get("channel_binding") === "prefer",
   };
@@ -73,7 +83,9 @@ export function readDirectServer(
   { shown: { user, pass, database, ssl }, acceptsClear }: Server,
   problems: OptionProblem[],
 ): Server {
-  const inherited = new Map([["user", user], ["dbname", database]]);
+  const inherited = new Map<string, string>();
+  if (typeof user === "string") inherited.set("user", user);
+  if (database) inherited.set("dbname", database);
   if (typeof pass === "string") inherited.set("password", pass);
   if (typeof ssl === "string" && !acceptsClear) inherited.set("ssl", ssl);
   const { host: _h, hostname: _n, path: _s, port: _p, target_session_attrs: _t, ...others } = given;
@@ -81,28 +93,81 @@ export function readDirectServer(
 }
 
 export function connectorFor(server: Server, direct: Server | undefined): PostgresConnector {
-  const adjusted = (address: Address): Address =>
-    server.acceptsClear && server.options.tls === "prefer" && address.tls.on
-      ? { ...address, tls: { ...address.tls, orClear: true } }
-      : address;
+  const { socket } = server;
+  const adjusted = (address: Address): Address => ({
+    ...address,
+    ...server.acceptsClear && server.options.tls === "prefer" && address.tls.on &&
+      { tls: { ...address.tls, orClear: true } },
+    ...socket &&
+      { dial: () => ownSocket(() => socket.open(socket.options, address.host, address.port)) },
+  });
   return connectorOf(server.options, (target) => ({
     ...target,
+    ...credentialsOf(server, target),
     address: adjusted(target.address),
     others: target.others.map(adjusted),
     bindsChannel: server.prefersBinding ? "prefer" : target.bindsChannel,
   }), direct && connectorFor(direct, undefined));
 }
 
-function addressOf(given: Options, url: Conninfo): Pick<ParsedOptions, "host" | "port"> {
+/** The password file is read again for each login. */
+function credentialsOf({ socket, passwordFile }: Server, target: Target): Partial<Target> {
+  const { user = "", password = "", database, address, others } = target;
+  const stored = (name: string): string | undefined =>
+    passwordFile && passwordIn(passwordFile, [address, ...others], database ?? name, name);
+  // Without `credentials`, connectors share what they know of an address. Two sockets for it may lead to different servers.
+  const isNeeded = typeof user === "function"
+    ? passwordFile !== undefined
+    : socket !== undefined || stored(user) !== undefined;
+  if (!isNeeded) return {};
+  const credentials = async (): Promise<{ user: string; password: string }> => {
+    const name = typeof user === "function" ? await user() : user;
+    const given = typeof password === "function" ? await password() : password;
+    return { user: name, password: stored(name) ?? given };
+  };
+  const mayNeedCaller = [user, password].some((one) => typeof one === "function");
+  return { credentials, mayNeedCaller };
+}
+
+function socketOf(options: object, problems: OptionProblem[]): Server["socket"] {
+  const open: unknown = Reflect.get(options, "socket");
+  if (typeof open === "function") return { open: open as OpenSocket, options };
+  const allowed = "a function that returns a connected stream";
+  if (open) problems.push({ path: "socket", value: `a value of the type ${typeof open}`, allowed });
+  return undefined;
+}
+
+function addressOf(
+  given: Options,
+  url: Conninfo,
+  problems: OptionProblem[],
+): Pick<ParsedOptions, "host" | "port"> {
   const [, folder, socketPort] = /^(.*)\/\.s\.PGSQL\.(\d+)$/.exec(given.path ?? "") ?? [];
-  const hosts = folder || given.path || given.hostname || given.host || url.get("host") ||
-    readVariable("PGHOST");
-  const ports = String(socketPort || given.port || url.get("port") || "").split(",");
-  const all = String(hosts || "localhost").split(",").map((one, at) => {
-    const [, host = one, own] = /^([^:]+):(\d+)$/.exec(one) ?? [];
-    return { host, port: Number(own || (ports[at] ?? ports[0]) || readVariable("PGPORT") || 5432) };
+  const hosts = String(
+    folder || given.path || given.hostname || given.host || url.get("host") ||
+      readVariable("PGHOST") || "localhost",
+  ).split(",");
+  const ofOption = String(socketPort || given.port || ""), ofUrl = url.get("port") ?? "";
+  const usual = readVariable("PGPORT") ?? "", ports = ofOption || ofUrl;
+  // The option `host` may pick one of the URL's hosts.
+  const isPicked = !ofOption && ofUrl !== "" && hosts.join() !== url.get("host");
+  const { length } = (ports || usual).split(",");
+  if (length > 1 && length !== hosts.length && !isPicked) {
+    const allowed = `one port, or one for each host (${hosts.length})`;
+    problems.push({ path: ports ? "port" : "PGPORT", value: `${length} ports`, allowed });
+  }
+  const all = hosts.map((one, at) => {
+    const [, name, address, own] = /^(?:([^:[]+)|\[(.*)\])(?::(\d+))?$/.exec(one) ?? [];
+    const port = Number(own || itemOf(ports, at) || itemOf(usual, at) || 5432);
+    return { host: name ?? address ?? one, port };
   });
   return { host: all.map(({ host }) => host), port: all.map(({ port }) => port) };
+}
+
+/** A single item is for every position. */
+function itemOf(list: string, at: number): string | undefined {
+  const items = list.split(",");
+  return items[at] ?? items[0];
 }
 
 function loginOf(given: Options, url: Conninfo): Pick<ParsedOptions, "user" | "pass" | "database"> {
@@ -113,6 +178,10 @@ function loginOf(given: Options, url: Conninfo): Pick<ParsedOptions, "user" | "p
   const account = quietly(() => accountOf({ user, password: undefined }, database)) ??
     { user, database, password: "" };
   const pass = given.pass || given.password || url.get("password") || account.password;
+  // The default database is the user's, whose name a function gives only at the login.
+  if (typeof user === "function") {
+    return { user, database: database || readVariable("PGDATABASE") || "", pass };
+  }
   return { user: account.user, database: account.database, pass };
 }
 

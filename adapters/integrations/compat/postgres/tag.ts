@@ -4,14 +4,16 @@
  * @module
  */
 
-import { UsageError } from "../../../../mod.ts";
-import { EMPTY, raw } from "../../../../src/statement/tag/compose.ts";
-import { fragment, withRewrite } from "../../../../src/statement/tag/fragment.ts";
+import { EMPTY, identifier, raw } from "../../../../src/statement/tag/compose.ts";
+import { fragment, type SqlFragment, withRewrite } from "../../../../src/statement/tag/fragment.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
 import { JSONB } from "../../../shared/postgres/types/type-oids.ts";
-import { Dynamic, templateOf } from "./fragments.ts";
-import { arrayOf, Typed } from "./parameters.ts";
+import { Dynamic } from "./dynamic.ts";
+import { refusal } from "./errors.ts";
+import { templateOf } from "./fragments.ts";
+import { arrayOf } from "./parameters.ts";
 import { createQuery, type Place } from "./query.ts";
+import { Typed } from "./typed.ts";
 import type { ISql } from "./types.ts";
 
 const origins = new WeakMap<object, string>();
@@ -26,26 +28,24 @@ export function tagOf(place: Place): ISql {
     if (!origins.has(first)) origins.set(first, String(new Error().stack).replace(/^.*\n.*/, ""));
     return createQuery(place, { text: templateOf(first, rest), origin: origins.get(first) });
   }
-  const ofText = (read: () => string, given?: unknown, options?: { simple?: boolean }): unknown => {
+  const ofText = (text: SqlFragment, given?: unknown, options?: { simple?: boolean }): unknown => {
     const values = Array.isArray(given) ? given : [];
     const { simple: isSimple = values.length === 0 } = options ?? { ...given as object };
-    // It is read when it runs, so that an error is the statement's rejection.
-    const text = fragment(["", ""], [withRewrite(EMPTY, () => raw(read()))]);
     return createQuery(place, { text, values, isSimple });
   };
-  const typed = (value: unknown, type: number): Typed => {
-    if (!/^\d*$/.test(String(type ?? ""))) {
-      throw new UsageError("sql.typed() takes a type's OID. For its name, write ${value}::name");
-    }
-    return new Typed(value, type);
-  };
+  const typed = (value: unknown, type: Typed["type"]): Typed => new Typed(value, type);
   for (const [name, { to }] of Object.entries(types ?? {})) {
     Object.defineProperty(typed, name, { value: (value: unknown) => typed(value, to) });
   }
   const members = {
-    unsafe: (text: unknown, ...more: [unknown?]) => ofText(() => String(text), ...more),
+    unsafe: (text: unknown, ...more: [unknown?]) =>
+      ofText(typeof text === "string" ? raw(text) : readWhenRun(() => String(text)), ...more),
     file: (path: string | URL, ...more: [unknown?]) =>
-      ofText(() => nodeModule("fs").readFileSync(path, "utf8"), ...more),
+      ofText(readWhenRun(() => nodeModule("fs").readFileSync(path, "utf8")), ...more),
+    identifier: (...parts: string[]) => {
+      if (parts.length === 0) throw refusal("NO_PARTS", "sql.identifier needs at least one part");
+      return new Dynamic(identifier(...parts), [], toColumn);
+    },
     json: (value: unknown) => typed(value, JSONB),
     array: arrayOf,
     typed,
@@ -54,4 +54,9 @@ export function tagOf(place: Place): ISql {
       await sql`select pg_notify(${channel}, ${String(payload)})`,
   };
   return Object.assign(sql, members) as never; // the types of rows are the caller's claim
+}
+
+/** An error of `read` is then the statement's rejection. */
+function readWhenRun(read: () => string): SqlFragment {
+  return fragment(["", ""], [withRewrite(EMPTY, () => raw(read()))]);
 }

@@ -107,7 +107,8 @@ export function readVariable(variable: string): string | undefined {
   return isGranted({ name: "env", variable }) ? process.env[variable] : undefined;
 }
 
-function isGranted(permission: object): boolean {
+/** Whether Deno has a permission without asking for it. */
+export function isGranted(permission: object): boolean {
   const { Deno } = globalThis as {
     Deno?: { permissions?: { querySync?(of: object): { state: string } } };
   };
