@@ -51,6 +51,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "reserved.ts",
       "session.ts",
       "holdfast.ts",
+      "hand-over.ts",
       "lazy-sql.ts",
       "entries/",
     ],
@@ -126,10 +127,12 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
   "adapters/integrations/compat/planetscale/": { packages: ["@planetscale/database"] },
   "adapters/integrations/compat/postgres/": {
     imports: [
+      "adapters/integrations/copy/",
       "src/async/promise-list.ts",
       "src/client/usage.ts",
       "src/client/client-state.ts",
       "src/client/suspension.ts",
+      "src/hand-over.ts",
     ],
     packages: ["node:"],
   },
