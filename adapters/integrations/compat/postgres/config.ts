@@ -227,10 +227,13 @@ function settingsOf(
     const value = own !== undefined ? own : text !== "false" && text !== "disable" && text;
     all[name] = typeof usual === "number" && typeof value === "string" ? Number(value) : value;
   }
-  const infer = all["infer"] === null ? undefined : String(all["infer"]) === "true";
+  const infer = all["infer"] === null
+    ? undefined
+    : all["infer"] === true || all["infer"] === "true";
   return {
     ...all,
     max: Math.floor(Number(all["max"])),
+    max_pipeline: Math.max(Number(all["max_pipeline"]), 1),
     infer,
     ...all["target_session_attrs"] === "any" && { target_session_attrs: null },
     // postgres.js 4 then reads and writes a `timestamp` in UTC.
@@ -243,7 +246,7 @@ function poolOf(options: ParsedOptions): PoolOptions {
   return {
     max: options.max,
     ...min !== 0 && { min },
-    maxPipeline: Math.min(Math.max(Number(options.max_pipeline), 1), 1_000),
+    maxPipeline: Math.min(Number(options.max_pipeline), 1_000),
     pipelineWrites: true,
     idleTimeoutMs: secondsToMs(options.idle_timeout),
     maxLifetimeMs: secondsToMs(options.max_lifetime),

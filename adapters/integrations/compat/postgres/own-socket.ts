@@ -7,6 +7,7 @@
 
 import type { Socket } from "node:net";
 import type * as streams from "node:stream";
+import { clientFailure, messageOf } from "../../../shared/postgres/protocol/failure.ts";
 import { builtinModule } from "../../../shared/runtimes/async-local.ts";
 
 /** A `net.Socket`, or a stream such as an SSH channel, which has fewer members. */
@@ -45,8 +46,14 @@ export function ownSocket(open: () => unknown): Socket {
     else outer.emit("connect");
   };
   Promise.resolve().then(open).then(attach).catch((error: unknown) =>
-    outer.destroy(error instanceof Error ? error : new Error(String(error)))
+    outer.destroy(failureOf(error))
   );
   const members = { ref: () => inner?.ref?.(), unref: () => inner?.unref?.() };
   return Object.assign(outer, members) as unknown as Socket; // the driver uses no other member
+}
+
+/** A tunnel that is down is waited for, as a server is. A mistake in the function fails the call at once. */
+function failureOf(thrown: unknown): Error {
+  if (thrown instanceof Error && !(thrown instanceof TypeError)) return thrown;
+  return clientFailure(messageOf(thrown), "OPTION", "connecting", "broken");
 }

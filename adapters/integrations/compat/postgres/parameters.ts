@@ -14,11 +14,11 @@ import { MAX_DIMENSIONS, writeArray } from "../../../shared/postgres/types/array
 import { BUILT_IN, dateCodecs, isDocumentText } from "../../../shared/postgres/types/codecs.ts";
 import { isDate } from "../../../shared/postgres/types/is-date.ts";
 import {
-  BOOL,
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
   isJson,
+  isUserDefinedType,
   JSON_TYPE,
   JSONB,
   STRING_TYPES,
@@ -41,9 +41,14 @@ import { textFor } from "./value-texts.ts";
 /** `sql.array()` */
 export function arrayOf(...given: unknown[]): Typed {
   const [list, type] = (Array.isArray(given[0]) ? given : [given]) as [unknown[], number?];
+  return new Typed(list, type || (list.length > 0 ? elementType(list) || TEXT : 0), {});
+}
+
+/** The type of a list's first value; 0: it has none. */
+function elementType(list: readonly unknown[]): number | string {
   let first: unknown = list;
   while (Array.isArray(first)) first = first[0];
-  return new Typed(list, type || (list.length > 0 ? typeHint(first) || TEXT : 0), {});
+  return temporalType(first) ?? typeHint(first);
 }
 
 function undefinedValue(): Error {
@@ -54,8 +59,6 @@ function undefinedValue(): Error {
   );
 }
 
-/** What PostgreSQL reads as true. postgres.js 3 sends false for it. */
-const TRUE_TEXT = /^\s*(?:t|tr|tru|true|y|ye|yes|on|1)\s*$/i;
 /** The pseudo-type of a literal. The server infers the type, and the value is that type's text. */
 const UNKNOWN = 705;
 
@@ -150,7 +153,7 @@ export class StatementValues implements ValueFormat {
       const time = convertsTimes && TimeWithOffset.of(value);
       if (time) return time;
       // The driver would send it as a text before it knows the type, or refuse it.
-      const isWrapped = dependsOnType(value) || this.#mayBeSerialized(value) ||
+      const isWrapped = isDocumentText(value) || this.#mayBeSerialized(value) ||
         flawOf(value) === LONE_SURROGATE;
       return isWrapped ? new Typed(value, 0) : value;
     });
@@ -161,9 +164,15 @@ export class StatementValues implements ValueFormat {
     const { serializers, infers, options } = this.#config;
     if (!infers) return typeHint(value) === 0 ? undefined : 0;
     // The program's serializer decides its zone, so the driver must not convert it.
-    if (isDate(value)) return ownFor(serializers, TIMESTAMPTZ) && TIMESTAMPTZ;
-    // Without the option they have no type in either version, and suit JSON and a custom type too.
-    return options.infer === true ? temporalType(value) : undefined;
+    if (isDate(value) && ownFor(serializers, TIMESTAMPTZ)) return TIMESTAMPTZ;
+    // With a type it reaches `encode`, whose error stays as it is.
+    if (isDate(value)) return Number.isNaN(value.getTime()) ? TIMESTAMPTZ : undefined;
+    // Without the option, Temporal's values and lists have no type, and so suit JSON and a custom type too.
+    if (options.infer !== true) return undefined;
+    if (!Array.isArray(value)) return temporalType(value);
+    const element = elementType(value);
+    const isBuiltIn = typeof element === "number" && element > 0 && !isUserDefinedType(element);
+    return isBuiltIn ? typeHint(new Typed(value, element, {})) : undefined;
   }
 
   /** A name that the option `types` does not have leaves the type to the server, as in postgres.js. */
@@ -189,7 +198,7 @@ export class StatementValues implements ValueFormat {
     const items = list.flat(MAX_DIMENSIONS);
     if (items.includes(undefined)) throw undefinedValue();
     const own = ownFor(this.#config.serializers, element);
-    const hasRule = own !== undefined || element === BOOL || DATE_TYPES.includes(element) ||
+    const hasRule = own !== undefined || DATE_TYPES.includes(element) ||
       isJson(element) && (items.some(isDocumentText) || this.#config.toJsonKey !== undefined);
     const hasObjects = items.some((one) =>
       typeof one === "object" &&
@@ -221,8 +230,4 @@ export class StatementValues implements ValueFormat {
       ? Array.from(value, (one) => this.#withFallback(one))
       : value;
   }
-}
-
-function dependsOnType(value: unknown): boolean {
-  return typeof value === "string" ? TRUE_TEXT.test(value) || isDocumentText(value) : value === 1;
 }

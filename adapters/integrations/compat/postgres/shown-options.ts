@@ -13,12 +13,13 @@ export function optionsOf(
 ): object {
   const transform = {
     undefined: options.transform?.undefined as unknown,
+    json: options.transform?.json,
     column: { from: column, to: toColumn },
     value: { from: value },
     row: { from: row },
   };
-  const ofClient = "server" in target
-    ? {}
+  const ofTarget = "server" in target
+    ? { connection: { ...target.server.options.connection, ...options.connection } }
     : { idle_timeout: sessionOf(target)["~parts"].client.settings.pool.idleTimeoutMs / 1000 };
-  return { ...options, ...ofClient, transform, parsers, serializers };
+  return { ...options, ...ofTarget, transform, parsers, serializers };
 }

@@ -11,12 +11,7 @@ import { writeInstant } from "../../../shared/postgres/types/dates.ts";
 import { isDate } from "../../../shared/postgres/types/is-date.ts";
 import { setColumn } from "../../../shared/postgres/types/set-column.ts";
 import type { TimeZone } from "../../../shared/postgres/types/time-zone.ts";
-import {
-  BOOL,
-  DATE_TYPES,
-  isJson,
-  STRING_TYPES,
-} from "../../../shared/postgres/types/type-oids.ts";
+import { DATE_TYPES, isJson, STRING_TYPES } from "../../../shared/postgres/types/type-oids.ts";
 import { unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import { bytesIn, hexOf, knownText } from "../../../shared/postgres/types/value-text.ts";
 import type { Config } from "./config.ts";
@@ -27,9 +22,6 @@ import { ArrayToCast, isPlainObject, ValueOrRow } from "./typed.ts";
 /** What decides how values are written. */
 export type Writing = Pick<Config, "infers" | "toJsonKey">;
 
-/** What PostgreSQL reads as false. postgres.js 3 sends false for all but `true` itself. */
-const FALSE_TEXT = /^(?:f|false|n|no|off|0|)$/i;
-
 /** `undefined`: the driver writes the same, or postgres.js would fail. */
 export function textFor(
   given: unknown,
@@ -39,15 +31,11 @@ export function textFor(
 ): string | undefined {
   const value = unwrapped(given);
   if (isJson(type)) return documentOf(value, toJsonKey);
+  if (isDate(value) && Number.isNaN(value.getTime())) throw new RangeError("Invalid time value");
   if (STRING_TYPES.includes(type)) return stringOf(given, infers);
   if (temporalType(value)) return temporalText(value as object, type, zone);
-  if (!infers) return undefined;
-  if (DATE_TYPES.includes(type)) return TimeWithOffset.of(value)?.textFor(type, zone);
-  if (type !== BOOL || typeof value === "boolean") return undefined;
-  if (FALSE_TEXT.test(String(value))) return "f";
-  throw new UsageError(
-    "A parameter for a boolean is none, and postgres.js would send false. Pass true or false",
-  );
+  const isTime = infers && DATE_TYPES.includes(type);
+  return isTime ? TimeWithOffset.of(value)?.textFor(type, zone) : undefined;
 }
 
 function documentOf(value: unknown, toKey: Writing["toJsonKey"]): string | undefined {

@@ -197,7 +197,6 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
       { dbname: "shop" },
       { transform: { value: { to: String } } },
       { transform: { row: { to: String } } },
-      { transform: { ...postgres4.camel, json: true } },
     ])("refuses the option %j by name", async (options) => {
       await expect(run(server.url, options, STATE)).rejects.toMatchObject({
         problems: [{ path: expect.stringContaining(String(Object.keys(options)[0])) }],
@@ -229,10 +228,6 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
       expect(postgres(new Address()).options.host).toEqual(["db-a"]);
     });
 
-    test("refuses a type's name in sql.typed()", () => {
-      expect(() => postgres(server.url).typed("a", "mood" as never)).toThrow("OID");
-    });
-
     test("gives directUrl the encryption that it names, else that of the pooler's URL", async () => {
       const listen = (url: string, directUrl: string) => {
         const sql = postgres(url, { directUrl, connect_timeout: 1 });
@@ -247,8 +242,8 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
     });
 
     test.each([
-      { infer: false },
-      { types: { mood: { to: "mood", from: ["mood"], parse: String, serialize: String } } },
+      { socket: "/tmp" },
+      { port: "1,2,3", host: "db-a,db-b" },
       { connectionString: "postgres://db-a/shop" },
     ])("refuses the option %j by name", (options) => {
       expect(() => postgres(options as never)).toThrow(`Invalid ${Object.keys(options)[0]}`);
@@ -277,6 +272,10 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
   ])("the transform of %s", (_, connector) => {
     const client = (transform: object, options?: object) =>
       connect(connector(transform) as never, options);
+
+    test("is refused with json: true", () => {
+      expect(() => client({ ...postgres4.camel, json: true })).toThrow("transform.json");
+    });
 
     test("is refused with undefined", () => {
       expect(() => client({ undefined: null })).toThrow(/transform\.undefined.*\?\? null/);

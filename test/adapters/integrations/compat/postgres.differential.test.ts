@@ -59,7 +59,7 @@ const CASES: Record<string, Case> = {
   "update after a nested keyword": (sql) => sql`${sql`update users set`} ${sql({ age: 2 })}`,
   "update with a name as value": (sql) =>
     sql`update users set ${sql({ age: sql("id") } as never)} returning age`,
-  "update of nothing": (sql) => sql`update users set ${sql({})} where id = 1`,
+  "update of nothing but what follows": (sql) => sql`update users set ${sql({})} age = 2`,
   "in an empty list": (sql) =>
     sql`select id from users where id in ${sql([])} or id not in ${sql([])}`,
   "in a list of rows": (sql) =>
@@ -355,10 +355,16 @@ describe.skipIf(whyNoCluster())(
         /^(?:date|timestamp)/.test(type) && String(stored).startsWith("2001-");
     }
 
-    /** Where postgres.js 3 changes the value, holdfast does not (`postgres-times.test.ts`). */
-    function isMended(value: unknown, type: string): boolean {
+    /** Where postgres.js 3 changes the value, holdfast does not (`postgres-times.test.ts`, `postgres-values.test.ts`). */
+    function isMended(value: unknown, type: string, stored: unknown): boolean {
       const isOtherTime = /^(?:date|timestamp)/.test(type) && !(value instanceof Date);
-      return isOtherTime || type === "bytea" && value === "\\x00ff";
+      const isNoFlatList = Array.isArray(value) &&
+        value.some((one) => one === null || Array.isArray(one));
+      return isOtherTime || String(stored).includes("[object Object]") ||
+        isNoFlatList && /^(?:text|varchar|name|char)[^[]*$/.test(type) ||
+        type.startsWith("bool") &&
+          [value].flat().some((one) => /^(?:1|t|true|yes|on)$/.test(String(one)) && one !== true) ||
+        type === "bytea" && value === "\\x00ff";
     }
 
     test.each([["a URL", () => open(postgres)], ["a holdfast client", onClient]])(
@@ -388,7 +394,7 @@ describe.skipIf(whyNoCluster())(
                   .push(what);
               }
             } else if (shown(first) !== shown(expected) || shown(second) !== shown(expected)) {
-              if (!isMended(value, type)) differences.push(what);
+              if (!isMended(value, type, expected["stored"])) differences.push(what);
             }
           }
         }
