@@ -56,9 +56,31 @@ export function templateOf(strings: readonly string[], values: readonly unknown[
     parts,
     values.map((value, at) => value instanceof Dynamic ? new Slot(value, textAfter(at)) : value),
   );
-  return values.some((value) => value instanceof Dynamic && !value.isName)
-    ? new Template("text", whole.parts, whole.values)
-    : whole;
+  if (!values.some((value) => value instanceof Dynamic && !value.isName)) return whole;
+  const isFlat = whole.values.every((value) => value instanceof Slot || !isSqlFragment(value));
+  if (!isFlat || !Object.isFrozen(strings)) return new Template("text", whole.parts, whole.values);
+  locateOnce(strings, whole);
+  return whole;
+}
+
+/** By the strings of a template, which are the same list each time that its line runs. */
+const located = new WeakMap<object, readonly { kind: string; position: Position | undefined }[]>();
+
+/** Without a nested fragment, the positions depend only on the strings and on which values are helpers. */
+function locateOnce(strings: object, whole: SqlFragment): void {
+  const slots = whole.values.map((value) => value instanceof Slot ? value : undefined);
+  const known = located.get(strings);
+  if (known && slots.every((slot, at) => kindOf(slot) === known[at]?.kind)) {
+    for (const [at, slot] of slots.entries()) if (slot) slot.position = known[at]?.position;
+    return;
+  }
+  locateHelpers(whole);
+  located.set(strings, slots.map((slot) => ({ kind: kindOf(slot), position: slot?.position })));
+}
+
+function kindOf(slot: Slot | undefined): string {
+  if (!slot) return "parameter";
+  return slot.helper.isName ? "name" : "helper";
 }
 
 /** `` sql` and `.join(items)`` of postgres.js 4. It leaves out `false`, `null` and `undefined`, and adds no parentheses. */
@@ -79,9 +101,9 @@ export function joined(
  * Only the text of a helper's own template counts, with what is nested in it. The text that `render` has written is not
  * used, because reading that copies all of it each time.
  */
-function locateHelpers(template: Template): void {
+function locateHelpers(template: SqlFragment): void {
   const reader = new ClauseReader();
-  const open = [{ of: template as SqlFragment, next: 0, start: 0 }];
+  const open = [{ of: template, next: 0, start: 0 }];
   for (let cursor = open.at(-1); cursor !== undefined; cursor = open.at(-1)) {
     const { of, next, start } = cursor, value = of.values[next];
     cursor.next++;

@@ -98,7 +98,7 @@ export class StatementValues implements ValueFormat {
   /** Whether the driver might write a value in another way. Without a format it reads results faster. */
   get needsFormat(): boolean {
     const { values } = this;
-    return this.#serializers.length > 0 ||
+    return this.#serializers.length > 0 || this.#config.customTypes.has(TEXT) ||
       values.some((value) =>
         typeof value === "object" && value !== null && !isDate(value) &&
         !(value instanceof TimeWithOffset)
@@ -118,13 +118,15 @@ export class StatementValues implements ValueFormat {
     declared: number = type,
     timeZone?: string,
   ): string | undefined {
-    const { serializers } = this.#config, value = unwrapped(given);
+    const { serializers, customTypes } = this.#config, value = unwrapped(given);
     const serialize = ownFor(serializers, declared) ?? ownFor(serializers, type);
     if (given instanceof Literal) return String(value);
     try {
-      return serialize && value !== null
-        ? serialized(serialize, value, type)
-        : this.#textOf(given, type, timeZoneOf(timeZone));
+      if (value === null) return undefined;
+      if (serialize) return serialized(serialize, value, type);
+      // The driver would call it too, but report its error in other words.
+      const custom = customTypes.get(declared)?.serialize;
+      return custom ? String(custom(value)) : this.#textOf(given, type, timeZoneOf(timeZone));
     } catch (error) {
       throw this.#refusal = error;
     }
@@ -163,10 +165,11 @@ export class StatementValues implements ValueFormat {
   #declaredType(value: unknown): number | undefined {
     const { serializers, infers, options } = this.#config;
     if (!infers) return typeHint(value) === 0 ? undefined : 0;
-    // The program's serializer decides its zone, so the driver must not convert it.
-    if (isDate(value) && ownFor(serializers, TIMESTAMPTZ)) return TIMESTAMPTZ;
-    // With a type it reaches `encode`, whose error stays as it is.
-    if (isDate(value)) return Number.isNaN(value.getTime()) ? TIMESTAMPTZ : undefined;
+    if (isDate(value)) {
+      // The program's serializer decides its zone, so the driver must not convert it. An invalid one has to reach `encode`.
+      const isTyped = ownFor(serializers, TIMESTAMPTZ) || Number.isNaN(value.getTime());
+      return isTyped ? TIMESTAMPTZ : undefined;
+    }
     // Without the option, Temporal's values and lists have no type, and so suit JSON and a custom type too.
     if (options.infer !== true) return undefined;
     if (!Array.isArray(value)) return temporalType(value);
@@ -187,7 +190,7 @@ export class StatementValues implements ValueFormat {
   #textOf(given: unknown, type: number, zone: TimeZone): string | undefined {
     const value = unwrapped(given);
     const { customTypes } = this.#config, element = ELEMENT_TYPES.get(type);
-    if (value === null || customTypes.has(type)) return undefined;
+    if (customTypes.has(type)) return undefined;
     if (Array.isArray(value) && element !== undefined) return this.#arrayText(value, element, zone);
     // A plain string may be a `Date` that the client's option `timestamp` has converted.
     if (typeof given === "string" || isDate(given)) return undefined;

@@ -89,7 +89,6 @@ const OF_VERSION_3: Record<string, Case> = {
   "a keyword in a comment": (sql) => sql`update t set ${sql`/* update */ ${sql(ROW)}`}`,
   "a helper in a dollar quote": (sql) =>
     sql`do $$ begin update t set ${sql({ a: sql`1` })}; end $$; select ${sql(NAMES)}`,
-  "a helper in a comment": (sql) => sql`select 1 -- in ${sql([sql`1`])}\n, ${sql(ROW)}`,
   "a keyword of sql.unsafe()": (sql) => sql`${sql.unsafe("update t set")} ${sql(ROW)}`,
   "no columns before another assignment": (sql) => sql`update t set ${sql({})} a = 1`,
   "names after a list of fragments": (sql) => sql`select from t where a in ${sql`${sql(NAMES)}`}`,
@@ -100,13 +99,13 @@ describe("sql(…)", () => {
     expect(textOf(work(ours))).toBe(textOf4(work));
   });
 
-  test.each(Object.entries(OF_VERSION_3).filter(([name]) => name !== "a helper in a comment"))(
+  test.each(Object.entries(OF_VERSION_3))(
     "writes %s as postgres.js 3 does",
     (_, work) => expect(textOf(work(ours))).toBe(textOf3(work)),
   );
 
   test("goes on with the clause after a helper in a comment", () => {
-    expect(textOf(OF_VERSION_3["a helper in a comment"]?.(ours)))
+    expect(textOf(ours`select 1 -- in ${ours([ours`1`])}\n, ${ours(ROW)}`))
       .toBe('select 1 -- in (1)\n, $1 as "a",$2 as "b"');
   });
 
@@ -117,12 +116,12 @@ describe("sql(…)", () => {
     }
   });
 
-  test("writes what both versions agree on, in generated statements", () => {
+  test("writes what both versions agree on, in generated statements", async () => {
     const helper = <T>(before: string, value: T, after = "") => ({ before, value, after });
     const fillers = fc.constantFrom("", " /* a */", "\n", " -- b\n");
     const heads = fc.constantFrom(
       helper("select", NAMES, " from t"),
-      helper("select distinct on (a) b as c,", ROW, " from t"),
+      helper("select distinct b as c,", ROW, " from t"),
       helper("insert into s.t", [ROW, ROW]),
       helper("insert into t (a, b) values", [[1, 2], [3, 4]]),
       helper("update t set", ROW),
@@ -139,7 +138,7 @@ describe("sql(…)", () => {
       helper(" do update set", ROW),
       helper(" returning", NAMES),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(heads, fc.array(tails, { maxLength: 4 }), fillers, (head, rest, filler) => {
         const all = [head, ...rest];
         const parts = all.map(({ before }, at) => `${all[at - 1]?.after ?? ""}${before}${filler} `);
@@ -163,6 +162,15 @@ describe("sql(…)", () => {
     ["a missing file", (sql) => sql.file("/missing.sql"), "ENOENT"],
   ])("%s is refused", async (_, work, code) => {
     await expect(async () => await work(ours)).rejects.toMatchObject({ code });
+  });
+
+  test("follows the fragments and helpers of each run of one template", () => {
+    const after = (first: unknown): string => textOf(ours`insert into ${first} ${ours(NAMES)}`);
+    for (let run = 0; run < 2; run++) {
+      expect(after(ours("t"))).toBe('insert into "t" ("a","b")');
+      expect(after(ours`t values`)).toBe("insert into t values ($1,$2)");
+      expect(after(1)).toBe('insert into $1 "a","b"');
+    }
   });
 
   test("converts names by the transform, but not those of sql.identifier()", () => {

@@ -119,6 +119,16 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
     await expect(open()`select ${new Date(NaN)}`).rejects.toThrow(RangeError);
   });
 
+  test("fails with the very error of a custom type's serializer", async () => {
+    const error = new Error("no such point");
+    const serialize = (): never => {
+      throw error;
+    };
+    const sql = open({ types: { point: { to: 600, serialize }, text: { to: 25, serialize } } });
+    await expect(sql`select ${{ x: 1 }}::point`).rejects.toBe(error);
+    await expect(sql`select ${"point"}::text`).rejects.toBe(error);
+  });
+
   test("sends a string of the type unknown as it is", async () => {
     const sql = open();
     expect(await cast(sql, sql.typed('"x"', 705), "jsonb")).toBe('"x"');
