@@ -26,12 +26,13 @@ const OF_KEYWORD: Readonly<Record<string, Clause>> = {
   in: "in",
 };
 
-const IN_A_ROW: Position = {
-  clause: "values",
+const NOWHERE: Position = {
+  clause: undefined,
   keyword: undefined,
   anyKeyword: undefined,
   columns: [],
 };
+const IN_A_ROW: Position = { ...NOWHERE, clause: "values" };
 
 export class Dynamic extends NoStatement {
   readonly first: unknown;
@@ -51,7 +52,7 @@ export class Dynamic extends NoStatement {
   }
 
   /** @param isLast whether its clause has nothing after it, or a comma */
-  at(position: Position | undefined, isLast = false): SqlFragment {
+  at(position: Position = NOWHERE, isLast = false): SqlFragment {
     const { first, rest } = this;
     if (this.isName) return this.#names([first, ...rest]);
     if (typeof first !== "object" || first === null) {
@@ -61,12 +62,12 @@ export class Dynamic extends NoStatement {
         }`,
       );
     }
-    const { clause, keyword, anyKeyword, columns = [] } = position ?? {};
+    const { clause, keyword, anyKeyword } = position;
     if (clause === "insert" && isListOfColumns(first)) return this.#columns(first);
     for (const one of [clause, clauseOf(keyword), clauseOf(anyKeyword)]) {
       const text = one &&
         (Array.isArray(first)
-          ? this.#ofList(one, first, columns)
+          ? this.#ofList(one, first, position)
           : this.#ofObject(one, first, isLast));
       if (text) return text;
     }
@@ -75,19 +76,19 @@ export class Dynamic extends NoStatement {
   }
 
   /** `undefined`: a list does not suit the clause. */
-  #ofList(clause: Clause, items: unknown[], columns: readonly string[]): SqlFragment | undefined {
+  #ofList(clause: Clause, items: unknown[], position: Position): SqlFragment | undefined {
     switch (clause) {
       case "insert":
         return isListOfColumns(items) ? undefined : this.#insert(items as Row[]);
       case "in":
       case "values":
       case "table":
-        return this.#tuples(clause, items, columns);
+        return this.#tuples(clause, items, position);
       case "inner":
         // In postgres.js 3 these are names.
         return items.length > 0 && items.every((one) => typeof one === "string")
           ? undefined
-          : this.#tuples(clause, items, columns);
+          : this.#tuples(clause, items, position);
       case "names":
       case "select":
       case "update":
@@ -141,11 +142,11 @@ export class Dynamic extends NoStatement {
   }
 
   /** A list of rows, or of the values of one row. */
-  #tuples(clause: Clause, items: unknown[], columns: readonly string[]): SqlFragment {
+  #tuples(clause: Clause, items: unknown[], position: Position): SqlFragment {
     const [head] = items, isObject = isPlainObject(head);
     const hasRows = Array.isArray(head) ||
       typeof head === "object" && head !== null && typeof this.rest.flat()[0] === "string" ||
-      isObject && this.#isRow(clause, head, columns);
+      isObject && this.#isRow(clause, head, position);
     if (hasRows) return this.#rows(clause, items as Row[]);
     const values = isObject
       ? items.map((one) => isPlainObject(one) ? new ValueOrRow(one, 0) : one)
@@ -154,8 +155,9 @@ export class Dynamic extends NoStatement {
   }
 
   /** postgres.js 3 takes an object in a list for one value, which works for a column of the type JSON. */
-  #isRow(clause: Clause, object: Row, columns: readonly string[]): boolean {
-    if (clause !== "values") return clause !== "in";
+  #isRow(clause: Clause, object: Row, { keyword, columns }: Position): boolean {
+    if (clause === "inner") return keyword !== "values";
+    if (clause !== "values") return clause === "table";
     const keys = Object.keys(object);
     return keys.length > 0 && keys.length === columns.length &&
       keys.every((key) => columns.includes(this.#toColumn(key)));

@@ -55,5 +55,5 @@ export function ownSocket(open: () => unknown): Socket {
 /** A tunnel that is down is waited for, as a server is. A mistake in the function fails the call at once. */
 function failureOf(thrown: unknown): Error {
   if (thrown instanceof Error && !(thrown instanceof TypeError)) return thrown;
-  return clientFailure(messageOf(thrown), "OPTION", "connecting", "broken");
+  return clientFailure(messageOf(thrown), undefined, "connecting", "broken");
 }

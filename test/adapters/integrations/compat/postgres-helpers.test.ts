@@ -81,6 +81,7 @@ const OF_VERSION_3: Record<string, Case> = {
   "documents in in": (sql) => sql`select doc in ${sql([ROW, ROW])}`,
   "documents as one row": (sql) => sql`insert into t (doc, other) values ${sql([ROW, ROW])}`,
   "documents in a fragment": (sql) => sql`insert into t (doc) ${sql`values ${sql([{ a: 1 }])}`}`,
+  "a document in the parentheses of values": (sql) => sql`insert into t values(${sql([ROW])})`,
   "instances as values": (sql) => sql`select from (values ${sql([new URL("http://a")])}) v`,
   "a composite value": (sql) => sql`insert into t values (1, ${sql(NAMES)})`,
   "a row after an earlier in": (sql) =>

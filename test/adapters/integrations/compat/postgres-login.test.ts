@@ -1,5 +1,6 @@
 /** The drop-in and the connector of postgres.js give a login the encryption and the settings that were asked for. */
 
+import { connect as connectTcp } from "node:net";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -215,6 +216,11 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
     test("with PGSSLMODE=prefer, accepts a server without TLS that is not named as loopback", async () => {
       vi.stubEnv("PGSSLMODE", "prefer");
       expect(await run(plain.primary.url(), { host: "127.1" }, STATE)).toBe("clear");
+    });
+
+    test("encrypts the stream of the option socket", async () => {
+      const socket = () => connectTcp(server.cluster.primary.port, "127.0.0.1");
+      expect(await run(server.url, { socket, port: 1, ssl: "require" }, STATE)).toBe("encrypted");
     });
 
     test("reads a URL object, and the getters of a configuration", async () => {

@@ -141,7 +141,7 @@ describe.skipIf(whyNoCluster())("statements that start together", () => {
     const ended = open({ max: 1 }).begin((tx) => [
       insert(tx, 1),
       insert(tx, 2),
-      tx`insert into notes values (3, ${{ a: 1 } as never})`,
+      tx`insert into notes values (3, ${new Map() as never})`,
       insert(tx, 4),
     ]);
     await expect(ended).rejects.toThrow(/parameter for a text is an object/);

@@ -120,13 +120,13 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
   });
 
   test("fails with the very error of a custom type's serializer", async () => {
-    const error = new Error("no such point");
+    class NoPoint extends Error {}
     const serialize = (): never => {
-      throw error;
+      throw new NoPoint();
     };
     const sql = open({ types: { point: { to: 600, serialize }, text: { to: 25, serialize } } });
-    await expect(sql`select ${{ x: 1 }}::point`).rejects.toBe(error);
-    await expect(sql`select ${"point"}::text`).rejects.toBe(error);
+    await expect(sql`select ${{ x: 1 }}::point`).rejects.toThrow(NoPoint);
+    await expect(sql`select ${"point"}::text`).rejects.toThrow(NoPoint);
   });
 
   test("sends a string of the type unknown as it is", async () => {
