@@ -4,7 +4,7 @@
  * @module
  */
 
-import { runtimeHere } from "../../adapters/shared/runtimes/here.ts";
+import { refuseOldBun, runtimeHere } from "../../adapters/shared/runtimes/here.ts";
 import { refuseOptions } from "../ports/inspector.ts";
 import { ALL } from "./all-capabilities.ts";
 import { createClientState } from "../client/endpoints.ts";
@@ -70,6 +70,7 @@ export function createHoldfast(options: HoldfastOptions): Holdfast {
  * ```
  */
 export function createHoldfastOn(runtime: Runtime, options: HoldfastOptions): Holdfast {
+  refuseOldBun();
   const { settings, endpoints } = resolveOptions(options, ALL);
   return new Holdfast(
     createClientState(runtime, settings, endpoints, Object.values(ALL)),

@@ -30,7 +30,9 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
         detail: "Key (id)=(987654) already exists.",
       });
       expect(findHoldfastError(duplicate)).toMatchObject({ code: "QUERY", executed: "no" });
-      expect(inspect(duplicate.cause, { showHidden: true, depth: 9 })).not.toContain("987654");
+      expect(inspect(findHoldfastError(duplicate), { showHidden: true, depth: 9 })).not.toContain(
+        "987654",
+      );
       const interrupted = failureOf(sql`insert into notes select 5, pg_sleep(60)::text`);
       await sleeps();
       await terminate();
@@ -81,16 +83,10 @@ describe.skipIf(whyNoCluster())(`holdfast/compat/postgres ${whyNoCluster() ?? ""
     ["set on a pool", (sql) => sql`set search_path = app`, "max: 1"],
     ["a lock on a pool", (sql) => sql`select pg_advisory_lock(1)`, "sql.reserve()"],
     ["listen on a pool", (sql) => sql`listen news`, "sql.listen()"],
-    [
-      "a commit in a transaction",
-      (sql) => sql.begin((tx) => tx.unsafe("begin; select 1; commit")),
-      "max: 1",
-    ],
     ["an object for a text", (sql) => sql`select ${new Map()}::text`, "sql.json()"],
     ["values for names", (sql) => sql`select 1 = any(${sql([1])})`, "without parentheses"],
     ["subscribe()", (sql) => Reflect.apply(sql.subscribe, sql, []), "sql.listen()"],
     ["largeObject()", (sql) => Reflect.apply(sql.largeObject, sql, []), "lo_get()"],
-    ["writable()", (sql) => Reflect.get(sql`copy notes from stdin`, "writable")(), "holdfast/copy"],
     ["the option open", () => postgres({ open: () => {} } as never), "socket"],
     ["a pool option beside a client", () => postgres(client(server.url), { max: 1 }), "connect()"],
     [

@@ -44,15 +44,25 @@ export function shown(value: unknown): string {
   return inspect(value, { depth: 9, breakLength: Infinity, sorted: true });
 }
 
-/** An error of the server with all its fields, but for where in the protocol the server has noticed it. */
+/** An error of the server with all its fields, but for where the server has noticed it, and a name of postgres.js 4. */
 export function serverError(error: Error): object {
-  const { routine: _r, file: _f, line: _l, where: _w, ...fields } = Object.fromEntries(
-    Object.entries(error),
-  );
+  const { routine: _r, file: _f, line: _l, where: _w, data_type_name: _d, ...fields } = Object
+    .fromEntries(
+      Object.entries(error),
+    );
   return { ...fields, message: error.message };
 }
 
 // oxlint-disable-next-line typescript/no-explicit-any -- tests read any field
 export function failureOf(work: PromiseLike<unknown>): PromiseLike<any> {
   return work.then(() => expect.unreachable(), (error: unknown) => error);
+}
+
+/** An error and the chain of its causes. */
+export function causesOf(error: unknown): (Error & { readonly code?: unknown })[] {
+  return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+}
+
+export function codesOf(error: unknown): unknown[] {
+  return causesOf(error).map(({ code }) => code);
 }
