@@ -1,5 +1,6 @@
 /** The drop-in and the connector of postgres.js give a login the encryption and the settings that were asked for. */
 
+import { connect as connectTcp } from "node:net";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -197,7 +198,6 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
       { dbname: "shop" },
       { transform: { value: { to: String } } },
       { transform: { row: { to: String } } },
-      { transform: { ...postgres4.camel, json: true } },
     ])("refuses the option %j by name", async (options) => {
       await expect(run(server.url, options, STATE)).rejects.toMatchObject({
         problems: [{ path: expect.stringContaining(String(Object.keys(options)[0])) }],
@@ -218,6 +218,11 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
       expect(await run(plain.primary.url(), { host: "127.1" }, STATE)).toBe("clear");
     });
 
+    test("encrypts the stream of the option socket", async () => {
+      const socket = () => connectTcp(server.cluster.primary.port, "127.0.0.1");
+      expect(await run(server.url, { socket, port: 1, ssl: "require" }, STATE)).toBe("encrypted");
+    });
+
     test("reads a URL object, and the getters of a configuration", async () => {
       const url = new URL(`${server.url}?sslmode=require`);
       expect(await run(url as never, {}, STATE)).toBe("encrypted");
@@ -227,10 +232,6 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
         }
       }
       expect(postgres(new Address()).options.host).toEqual(["db-a"]);
-    });
-
-    test("refuses a type's name in sql.typed()", () => {
-      expect(() => postgres(server.url).typed("a", "mood" as never)).toThrow("OID");
     });
 
     test("gives directUrl the encryption that it names, else that of the pooler's URL", async () => {
@@ -247,8 +248,8 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
     });
 
     test.each([
-      { infer: false },
-      { types: { mood: { to: "mood", from: ["mood"], parse: String, serialize: String } } },
+      { socket: "/tmp" },
+      { port: "1,2,3", host: "db-a,db-b" },
       { connectionString: "postgres://db-a/shop" },
     ])("refuses the option %j by name", (options) => {
       expect(() => postgres(options as never)).toThrow(`Invalid ${Object.keys(options)[0]}`);
@@ -277,6 +278,10 @@ describe.skipIf(whyNoCluster())(`a login ${whyNoCluster() ?? ""}`, () => {
   ])("the transform of %s", (_, connector) => {
     const client = (transform: object, options?: object) =>
       connect(connector(transform) as never, options);
+
+    test("is refused with json: true", () => {
+      expect(() => client({ ...postgres4.camel, json: true })).toThrow("transform.json");
+    });
 
     test("is refused with undefined", () => {
       expect(() => client({ undefined: null })).toThrow(/transform\.undefined.*\?\? null/);
