@@ -5,7 +5,7 @@
  */
 
 import { findHoldfastError } from "../../../../mod.ts";
-import { refusal } from "./errors.ts";
+import { refusal, withHoldfastError } from "./errors.ts";
 
 const QUERY_CANCELED = "57014";
 
@@ -36,7 +36,10 @@ export function asTimeout(error: unknown, timeoutMs = 0): unknown {
   const late = new Error(`QUERY_TIMEOUT: ${message}`, {
     cause: code === QUERY_CANCELED ? error : cause,
   });
-  return Object.assign(late, { code: "QUERY_TIMEOUT" });
+  return withHoldfastError(
+    Object.assign(late, { code: "QUERY_TIMEOUT" }),
+    findHoldfastError(error),
+  );
 }
 
 /**

@@ -13,7 +13,7 @@ import { typeHint, unwrapped } from "../../../shared/postgres/types/typed-value.
 import { toMs } from "../../../shared/query-builders/session.ts";
 import { asTimeout, cancelled, unanswered } from "./cancellation.ts";
 import type { Config } from "./config.ts";
-import { refusal, toPostgresError } from "./errors.ts";
+import { addAddress, refusal, toPostgresError } from "./errors.ts";
 import { StatementValues } from "./parameters.ts";
 import type { Place } from "./place.ts";
 import { DESCRIBING, type Mode, send } from "./send.ts";
@@ -199,6 +199,7 @@ export class Execution implements Running {
       ? cancelled()
       : parameters?.refusalBehind(thrown) ?? toPostgresError(thrown);
     const error = this.#isLate ? asTimeout(own, config.limit.timeoutMs) : own;
+    addAddress(error, config.options);
     if (error === thrown || !(error instanceof Error)) return error;
     const values = parameters?.values.map(unwrapped), enumerable = Boolean(config.options.debug);
     error.stack += origin ?? "";

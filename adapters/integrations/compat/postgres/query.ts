@@ -8,7 +8,9 @@ import { type SqlFragment, UsageError } from "../../../../mod.ts";
 import { NEST, render } from "../../../../src/statement/tag/fragment.ts";
 import { unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import type { Config } from "./config.ts";
+import { withoutTransform, withParsers } from "./converters.ts";
 import { Execution, type Rendered, type Running } from "./execution.ts";
+import { joined } from "./fragments.ts";
 import { type Call, Pending, readFor } from "./pending.ts";
 import type { Place } from "./place.ts";
 import { Result, stateOf } from "./results.ts";
@@ -128,6 +130,22 @@ export class Query extends Pending {
     this.#mode.isSimple = false;
     this.#mode.cursor = { size: size || Infinity, visit };
     return this;
+  }
+
+  parsers(parsers: Parameters<typeof withParsers>[1]): this {
+    this.#config = withParsers(this.#config, parsers);
+    return this;
+  }
+
+  transform(isApplied: boolean): this {
+    if (isApplied === false) this.#config = withoutTransform(this.#config);
+    return this;
+  }
+
+  /** Puts its text between the items. */
+  join(items: Iterable<unknown>): Query {
+    const { text, length } = joined(this.fragment, items);
+    return Object.defineProperty(new Query(this.place, { text }), "length", { value: length });
   }
 
   describe(): this {

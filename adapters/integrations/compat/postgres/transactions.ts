@@ -12,7 +12,7 @@ import {
   type Session,
 } from "../../../../mod.ts";
 import { timeoutOf } from "../statements.ts";
-import { toStatementError } from "./errors.ts";
+import { addAddress, toStatementError } from "./errors.ts";
 import type { Instance } from "./instance.ts";
 import { whenLost } from "./one-connection.ts";
 import { Pinned } from "./pinned.ts";
@@ -39,6 +39,7 @@ export function begin(instance: Instance, first: string | Work, second?: Work): 
       });
     } catch (thrown) {
       const error = toStatementError(thrown, instance.config.limit.timeoutMs);
+      addAddress(error, instance.config.options);
       const own = pinned.mayHaveCommitted ? findHoldfastError(error) : undefined;
       if (own?.executed === "no") Object.assign(own, { executed: "unknown" });
       throw error;
