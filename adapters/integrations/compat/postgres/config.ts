@@ -16,7 +16,11 @@ import { readConnectionString } from "../../../shared/postgres/config/connection
 import { readVariable } from "../../../shared/postgres/config/environment.ts";
 import { withEscapedPassword } from "../../../shared/postgres/config/hyperdrive.ts";
 import { foreignOptions } from "../../../shared/postgres/config/postgres-js-options.ts";
-import { readTransform, type Transform } from "../../../shared/postgres/types/transform.ts";
+import {
+  readTransform,
+  type Transform,
+  type TransformOption,
+} from "../../../shared/postgres/types/transform.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
 import { type Converters, convertersOf, type OwnParsers } from "./converters.ts";
 import { refusal, withOwnOptions } from "./errors.ts";
@@ -151,7 +155,7 @@ function configOf(
   options: Config["options"],
   problems: OptionProblem[],
 ): Config {
-  const { transform, types } = options, json: unknown = transform?.json;
+  const { transform, types } = options;
   const { column, value, row } = readTransform(forResults(transform), problems) ?? {};
   if (problems.length > 0) {
     throw new OptionError(
@@ -172,8 +176,8 @@ function configOf(
     row,
     limit: "server" in target ? target.limit : {},
     toColumn: to ?? ((name: string) => name),
-    toJsonKey: json === true ? to : undefined,
-    infers: (options.infer as unknown) !== false,
+    toJsonKey: transform?.json === true ? to : undefined,
+    infers: options.infer !== false,
     customTypes,
     ...convertersOf(options, customTypes),
   };
@@ -204,7 +208,7 @@ function withInherited(given: Options): Options {
 }
 
 /** The tag applies `transform.undefined` and `json: true` itself, to each statement's values. */
-function forResults(transform: Options["transform"]): Options["transform"] {
+function forResults(transform: Options["transform"]): TransformOption {
   if (typeof transform === "string") return transform;
   const { json, value } = transform ?? {}, from = typeof value === "function" ? value : value?.from;
   // Only `postgres.camel` and its relatives have that mark. A function of the program's own stays.
@@ -241,8 +245,8 @@ function settingsOf(
   };
 }
 
-function poolOf(options: ParsedOptions): PoolOptions {
-  const min = Math.min(Number(Reflect.get(options, "min")), options.max);
+function poolOf(options: Omit<ParsedOptions, "user">): PoolOptions {
+  const min = Math.min(Number(options.min), options.max);
   return {
     max: options.max,
     ...min !== 0 && { min },

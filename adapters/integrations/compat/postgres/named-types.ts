@@ -8,6 +8,7 @@
 import type { Session } from "../../../../mod.ts";
 import type { RawRow } from "../../../../src/model/result.ts";
 import { writeArray } from "../../../shared/postgres/types/arrays.ts";
+import type { CustomType } from "../../../shared/postgres/types/type-map.ts";
 import { unwrapped } from "../../../shared/postgres/types/typed-value.ts";
 import { type Converters, ownFor } from "./converters.ts";
 import { refusal } from "./errors.ts";
@@ -42,10 +43,10 @@ export function namesIn({ to, from }: PostgresType): string[] {
 }
 
 /** Those that the driver can apply. */
-export function typesByOid(types: CustomTypes | undefined): CustomTypes {
+export function typesByOid(types: CustomTypes | undefined): Record<string, CustomType> {
   return Object.fromEntries(
     Object.entries(types ?? {}).filter(([, one]) => namesIn(one).length === 0),
-  );
+  ) as Record<string, CustomType>; // without names, `to` and `from` are OIDs
 }
 
 export class NamedTypes {

@@ -11,7 +11,7 @@ import type { Address } from "../../../shared/postgres/config/addresses.ts";
 import type { Conninfo } from "../../../shared/postgres/config/conninfo.ts";
 import { accountOf, readVariable } from "../../../shared/postgres/config/environment.ts";
 import { isHyperdriveHost } from "../../../shared/postgres/config/hyperdrive.ts";
-import type { PostgresOptions, Target } from "../../../shared/postgres/config/options.ts";
+import type { PostgresOptions, Target, User } from "../../../shared/postgres/config/options.ts";
 import { readProtection } from "../../../shared/postgres/config/postgres-js-login.ts";
 import { conflictingSettings } from "../../../shared/postgres/config/postgres-js-options.ts";
 import { toMs } from "../../../shared/query-builders/session.ts";
@@ -20,10 +20,12 @@ import { type OpenSocket, ownSocket } from "./own-socket.ts";
 import { passwordFilePath, passwordIn } from "./password-file.ts";
 import type { Options, ParsedOptions } from "./types.ts";
 
+type Login = Pick<ParsedOptions, "pass" | "database"> & { readonly user: User };
+
 export interface Server {
   readonly options: PostgresOptions & { readonly url: string };
   /** What `sql.options` shows of it. */
-  readonly shown: Pick<ParsedOptions, "host" | "port" | "user" | "pass" | "database" | "ssl">;
+  readonly shown: Login & Pick<ParsedOptions, "host" | "port" | "ssl">;
   /** Whether a server without TLS is accepted on any host. */
   readonly acceptsClear: boolean;
   /** Whether `channel_binding=prefer` was asked for. */
@@ -170,19 +172,20 @@ function itemOf(list: string, at: number): string | undefined {
   return items[at] ?? items[0];
 }
 
-function loginOf(given: Options, url: Conninfo): Pick<ParsedOptions, "user" | "pass" | "database"> {
+function loginOf(given: Options, url: Conninfo): Login {
   const user = given.user || given.username || url.get("user") || "";
   // postgres.js sends the parameter `database` with the login, where it replaces the URL's path.
   const database = given.database || given.db || url.get("database") || url.get("dbname") || "";
+  const password = given.pass || given.password || url.get("password");
+  // The default database is the user's, whose name a function gives only at the login.
+  if (typeof user === "function") {
+    const pass = password || readVariable("PGPASSWORD") || "";
+    return { user, database: database || readVariable("PGDATABASE") || "", pass };
+  }
   // Without a valid user, the first login fails and says why.
   const account = quietly(() => accountOf({ user, password: undefined }, database)) ??
     { user, database, password: "" };
-  const pass = given.pass || given.password || url.get("password") || account.password;
-  // The default database is the user's, whose name a function gives only at the login.
-  if (typeof user === "function") {
-    return { user, database: database || readVariable("PGDATABASE") || "", pass };
-  }
-  return { user: account.user, database: account.database, pass };
+  return { user: account.user, database: account.database, pass: password || account.password };
 }
 
 function logNotice(notice: object): void {

@@ -53,7 +53,7 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
   });
 
   test("opens min connections once it is used", async () => {
-    await open({ ...server.named(), min: 3 })`select 1`;
+    expect(await open({ ...server.named(), min: 3 })`select 1`).toHaveLength(1);
     await until(async () => await server.connections() >= 3, { what: "three are open" });
   });
 
@@ -122,7 +122,7 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
       ["a socket that is connecting", dial],
       ["the promise of a plain stream", () => {
         const socket = dial();
-        return Promise.resolve(Duplex.from({ readable: socket, writable: socket }));
+        return Promise.resolve(Duplex.from({ readable: socket, writable: socket } as never));
       }],
     ])("sends and reads large values over %s", async (_, socket) => {
       const sql = open({ socket, port: 1 }), text = "x".repeat(3_000_000);
@@ -131,7 +131,7 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
     });
 
     test("passes the options, the host and the port, and connects again after a loss", async () => {
-      const socket = vi.fn(dial), sql = open({ ...server.named(), socket, port: 1, max: 1 });
+      const socket = vi.fn<typeof dial>(dial), sql = open({ ...server.named(), socket, port: 1, max: 1 });
       await sql`select 1`;
       expect(socket).toHaveBeenCalledWith(
         expect.objectContaining({ port: [1], max: 1 }),
