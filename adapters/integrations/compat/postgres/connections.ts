@@ -12,7 +12,7 @@ import type {
   Pipeline,
 } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
-import type { Config } from "./config.ts";
+import type { Config } from "./options/config.ts";
 
 interface Callbacks {
   readonly onparameter?: (name: string, value: string) => void;

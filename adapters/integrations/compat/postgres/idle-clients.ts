@@ -13,9 +13,9 @@ import { isWorkerd } from "../../../shared/runtimes/workerd.ts";
 import { mayBlockLogins } from "../../../shared/postgres/connecting/supavisor.ts";
 import { configKey, recentEntry } from "../../../shared/query-builders/config-key.ts";
 import { type KnownAddress, knownAddress } from "../known-addresses.ts";
-import type { ClientConfig } from "./config.ts";
+import type { ClientConfig } from "./options/config.ts";
 import { withOwnPaths } from "./errors.ts";
-import { connectorFor } from "./server.ts";
+import { connectorFor } from "./options/server.ts";
 
 /** The most idle clients of configurations that differ at most in their functions (our choice). */
 const MAX_IDLE = 8;

@@ -8,7 +8,7 @@ import type { Readable, Writable } from "node:stream";
 import type { ReservedConnection, Session, Transaction } from "../../../../mod.ts";
 import type { Handle } from "../../../../src/lazy-sql.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
-import type { Config } from "./config.ts";
+import type { Config } from "./options/config.ts";
 import type { Connections } from "./connections.ts";
 
 export type Holder = Transaction | ReservedConnection;

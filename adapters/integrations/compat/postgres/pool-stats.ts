@@ -11,6 +11,8 @@ import { suspensionOf } from "../../../../src/client/suspension.ts";
 import type { Sql } from "./types.ts";
 
 export class PoolStats {
+  /** The calls that are still in a queue, although they were cancelled. */
+  withdrawn = 0;
   /** The option `idle_timeout`; 0: none. */
   readonly #idleMs: number;
   /** The client of the tag's last call, which another tag may have taken since. */
@@ -21,13 +23,15 @@ export class PoolStats {
     this.#idleMs = idleMs;
   }
 
-  read(): Sql["stats"] {
+  /** @param waitingForTurn the calls that wait for the one session of `max: 1` */
+  read(waitingForTurn: number): Sql["stats"] {
     this.#wasRead = true;
     const pools = [...this.#client?.endpoints.values() ?? []].map(({ pool }) => pool.permits);
     const sum = (name: "idle" | "inUse" | "connecting" | "waiting"): number =>
       pools.reduce((all, permits) => all + permits[name], 0);
     const idle = sum("idle"), leased = sum("inUse"), opening = sum("connecting");
-    return { connections: idle + leased + opening, opening, idle, leased, waiting: sum("waiting") };
+    const waiting = Math.max(0, sum("waiting") + waitingForTurn - this.withdrawn);
+    return { connections: idle + leased + opening, opening, idle, leased, waiting };
   }
 
   /** @param releaseSession ends the one session of `max: 1` */

@@ -5,16 +5,16 @@
  */
 
 import { leftOut } from "../statements.ts";
-import { batchOn } from "./batch.ts";
-import type { Config } from "./config.ts";
+import { batchOn } from "./statements/batch.ts";
+import type { Config } from "./options/config.ts";
 import { PostgresError, rethrow } from "./errors.ts";
 import { Instance } from "./instance.ts";
-import { reserve } from "./reserved-tag.ts";
-import type { Work } from "./scopes.ts";
-import { CLOSE } from "./send.ts";
-import { optionsOf } from "./shown-options.ts";
+import { reserve } from "./transactions/reserved-tag.ts";
+import type { Work } from "./transactions/scopes.ts";
+import { CLOSE } from "./statements/send.ts";
+import { optionsOf } from "./options/shown-options.ts";
 import { tagOf } from "./tag.ts";
-import { begin } from "./transactions.ts";
+import { begin } from "./transactions/begin.ts";
 import type { Sql } from "./types.ts";
 
 export function rootTag(config: Config): Sql {
@@ -39,9 +39,6 @@ export function rootTag(config: Config): Sql {
     largeObject: leftOut("largeObject()", "Use the functions lo_get() and lo_put()"),
   };
   const sql = Object.assign(tagOf(instance), members);
-  function stats(): object {
-    const counts = instance.stats.read();
-    return { ...counts, waiting: counts.waiting + instance.waitingForTurn };
-  }
+  const stats = (): object => instance.stats.read(instance.waitingForTurn);
   return Object.defineProperties(sql, { stats: { get: stats } }) as never; // the types of rows are the caller's claim
 }

@@ -8,12 +8,13 @@ import { EMPTY, identifier, raw } from "../../../../src/statement/tag/compose.ts
 import { fragment, type SqlFragment, withRewrite } from "../../../../src/statement/tag/fragment.ts";
 import { nodeModule } from "../../../shared/postgres/protocol/node-modules.ts";
 import { JSONB } from "../../../shared/postgres/types/type-oids.ts";
-import { Dynamic } from "./dynamic.ts";
+import { Dynamic } from "./text/dynamic.ts";
 import { refusal } from "./errors.ts";
-import { templateOf } from "./fragments.ts";
-import { arrayOf } from "./parameters.ts";
-import { createQuery, type Place } from "./query.ts";
-import { Typed } from "./typed.ts";
+import { templateOf } from "./text/fragments.ts";
+import { arrayOf } from "./values/parameters.ts";
+import type { Place } from "./place.ts";
+import { createQuery } from "./statements/query.ts";
+import { Typed } from "./values/typed.ts";
 import type { ISql } from "./types.ts";
 
 const origins = new WeakMap<object, string>();

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import postgres3 from "postgres";
 import postgres4 from "postgres-4";
 import { describe, expect, test, vi } from "vitest";
-import { joined } from "../../../../adapters/integrations/compat/postgres/fragments.ts";
+import { joined } from "../../../../adapters/integrations/compat/postgres/text/fragments.ts";
 import postgres from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import * as lexer from "../../../../src/statement/lexer.ts";

@@ -2,7 +2,7 @@
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Options, Sql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
-import { SessionState } from "../../../../adapters/integrations/compat/postgres/session-state.ts";
+import { SessionState } from "../../../../adapters/integrations/compat/postgres/one-session/session-state.ts";
 import { findHoldfastError } from "../../../../mod.ts";
 import { startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { startPooler, whyNoPooler } from "../../../support/cluster/pooler.ts";

@@ -131,7 +131,8 @@ describe.skipIf(whyNoCluster())("holdfast/compat/postgres", () => {
     });
 
     test("passes the options, the host and the port, and connects again after a loss", async () => {
-      const socket = vi.fn<typeof dial>(dial), sql = open({ ...server.named(), socket, port: 1, max: 1 });
+      const socket = vi.fn<typeof dial>(dial),
+        sql = open({ ...server.named(), socket, port: 1, max: 1 });
       await sql`select 1`;
       expect(socket).toHaveBeenCalledWith(
         expect.objectContaining({ port: [1], max: 1 }),

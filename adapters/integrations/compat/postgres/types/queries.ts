@@ -111,3 +111,13 @@ export interface Leasing<T> extends Promise<T> {
   /** Calls `cancel()` when `signal` aborts. */
   signal(signal: AbortSignal | null | undefined): this;
 }
+
+/** The result of `sql.batch()`. It runs when it is first awaited. */
+export interface PendingBatch<T> extends Promise<T> {
+  /** Starts it without awaiting it. */
+  execute(): this;
+  /** Cancels its statements. None of them is committed then, unless all had ended. */
+  cancel(): Promise<void>;
+  /** Calls `cancel()` when `signal` aborts. */
+  signal(signal: AbortSignal | null | undefined): this;
+}

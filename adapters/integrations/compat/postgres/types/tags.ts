@@ -10,6 +10,7 @@ import type { ConnectionParameters, NoTypes, ParsedOptions, TagOptions } from ".
 import type {
   Leasing,
   ListenRequest,
+  PendingBatch,
   PendingQuery,
   PendingRequest,
   UnsafeQueryOptions,
@@ -101,7 +102,7 @@ export interface ISqlMembers<Types extends Record<string, unknown> = NoTypes> {
     this,
     <T extends readonly Pick<PendingQuery, "describe">[] | []>(
       queries: T,
-    ) => Promise<Committed<T>>
+    ) => PendingBatch<Committed<T>>
   >;
   /** Sends a value as `jsonb`. */
   json: Member<this, (value: JSONValue) => Parameter>;
