@@ -169,8 +169,7 @@ export class Run implements Request {
     const last = this.steps[this.next];
     if (last?.plan) {
       if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
-      const isDescribed = last.plan.mode === "describe";
-      if (isDescribed && !last.options.watcher?.onlyDescribes) return this.#sendDescribed(last);
+      if (last.plan.mode === "describe") return this.#sendDescribed(last);
     }
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
@@ -300,6 +299,9 @@ export class Run implements Request {
   }
 
   #sendDescribed(step: Step): void {
+    if (step.options.watcher?.onlyDescribes) {
+      return ++this.next < this.steps.length ? this.send() : this.#finish(undefined);
+    }
     const { ownTypes } = this.#sender.types;
     const unknown = this.#unknownTypes(step, this.#risk() !== "none" && !ownTypes.hasFailedGuess);
     if (unknown.length > 0) {

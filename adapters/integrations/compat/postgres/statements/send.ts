@@ -8,7 +8,6 @@
 import type { Result as HoldfastResult, RowMode } from "../../../../../mod.ts";
 import type { ValueFormat } from "../../../../../src/model/result.ts";
 import { isPureRead } from "../../../../../src/statement/classify.ts";
-import type { Plan } from "../../../../../src/statement/statement-cache.ts";
 import { statementTexts } from "../../../../../src/statement/statements.ts";
 import { stream } from "../../../../../src/streaming/stream.ts";
 import type { StatementWatcher } from "../../../../connectors/postgres/connection/statements/statement-watcher.ts";

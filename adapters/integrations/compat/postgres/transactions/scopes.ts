@@ -86,7 +86,6 @@ export class Scopes {
           if (scope.state === "ended") return Promise.reject(hasEnded());
           scope.state = "rolled back";
           this.#abortCopy();
-          // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- no caller gets it
           reject(ASKED_FOR);
           // The function may call it before `enclose` has returned.
           return rollback ??= Promise.resolve().then(() => ended).then(() => {}, () => {});
