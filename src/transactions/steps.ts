@@ -12,7 +12,7 @@ import { stepOf } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";
 import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
-import { ParameterError } from "../errors.ts";
+import { ParameterError, QueryError } from "../errors.ts";
 import { reportFurtherAnswer, reportSuccess } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
@@ -312,7 +312,7 @@ function prepareSteps(
   } catch (error) {
     // A later one is refused again when it is the first.
     if (operations.length === 0) {
-      if (error instanceof ParameterError) holder.noteRefused(error);
+      if (error instanceof ParameterError || error instanceof QueryError) holder.noteRefused(error);
       throw error;
     }
   }
