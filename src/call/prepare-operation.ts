@@ -24,6 +24,7 @@ import type { HedgeStrategy } from "./rules/hedge.ts";
 import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { psqlError } from "../statement/psql-commands.ts";
 import type { SqlFragment } from "../statement/tag/fragment.ts";
 import type {
   Batch,
@@ -125,6 +126,7 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
   // The parameters of a batch were counted for each of its statements.
   if (!call.batch) refuseTooMany(client, call.params.length);
   const plan = call.batch?.plan ?? call.plan ?? planFor(client.plans, call.text, client.dialect);
+  if (plan.psqlCommand) throw psqlError(plan.psqlCommand);
   const statement = new CallStatement(call, plan);
   refuseTransactionControl(plan, call);
   refuseSessionState(plan, call);
@@ -151,7 +153,7 @@ class CallStatement implements Statement {
 
   constructor(call: Call, plan: Plan) {
     const isAsGiven = call.isScript === true || call.native !== undefined;
-    this.text = isAsGiven ? call.text : plan.placeholders.text;
+    this.text = isAsGiven ? plan.text : plan.placeholders.text;
     this.params = isAsGiven ? call.params : bind(plan.placeholders, call.params);
     this.classification = plan.classification;
   }

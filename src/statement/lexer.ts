@@ -30,6 +30,13 @@ const PARAMETER = /\$\d+/y;
 /** MySQL's `/*!` and MariaDB's `/*M!`, with their version. */
 const EXECUTABLE = /\/\*M?!\d*/y;
 
+const BYTE_ORDER_MARK = 0xfeff;
+
+/** A file's text with a space in place of its byte order mark, which no server accepts. Positions in it stay the same. */
+export function withoutByteOrderMark(text: string): string {
+  return text.charCodeAt(0) === BYTE_ORDER_MARK ? ` ${text.slice(1)}` : text;
+}
+
 /** The tokens of a text, without comments and whitespace. */
 export interface Tokens {
   readonly tokens: readonly Token[];
@@ -129,7 +136,7 @@ function skipBlank(text: string, start: number, dialect: Dialect): number {
   let at = start;
   while (at < text.length) {
     const code = text.charCodeAt(at);
-    if (isSpace(code)) at++;
+    if (isSpace(code) || code === BYTE_ORDER_MARK && at === 0) at++;
     else if (code === 45 /* - */ && beginsLineComment(text, at, postgres)) {
       at = endOfLine(text, at, postgres);
     } else if (code === 35 /* # */ && !postgres) at = endOfLine(text, at, false);

@@ -11,6 +11,8 @@ import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
 import { commitsOpen } from "./implicit-commit.ts";
 import { beginsQuery, isWriteVerb } from "./keywords.ts";
+import { withoutByteOrderMark } from "./lexer.ts";
+import { findPsqlCommand, type PsqlCommand, withoutRestrict } from "./psql-commands.ts";
 import { shapeOf } from "./shape.ts";
 import { type Token, wordAt } from "./span.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
@@ -27,9 +29,15 @@ const USES_WITH_SHARED_COST = 64;
 /** The most costs that are kept by query identifier; then all are forgotten. */
 const MAX_SHARED_COSTS = 8_192;
 
+/** Sent in place of a text without a statement, which MySQL refuses. */
+const NO_OPERATION = "do 0";
+
 /** The plan of a statement: everything that depends on its text alone. */
 export interface Plan extends SessionAnalysis {
+  /** The caller's text, with spaces in place of a file's byte order mark and of pg_dump's `\restrict`. */
   readonly text: string;
+  /** Set if the text cannot be sent because of it. It then counts as one statement, so that no part of it runs. */
+  readonly psqlCommand?: PsqlCommand | undefined;
   readonly classification: Classification;
   readonly placeholders: PlaceholderPlan;
   /** The called functions, if one of them is unknown; but for built-in ones that only read. */
@@ -111,6 +119,8 @@ export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
 }
 
 function uncachedPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
+  const sql = withoutByteOrderMark(text);
+  if (sql !== text) return planFor(plans, sql, dialect) as CachedPlan;
   const isOneOff = !plans.doorkeeper.admits(text);
   const last = plans.last[dialect];
   const plan = last?.text === text
@@ -158,6 +168,12 @@ function newPlan(
 ): CachedPlan {
   const reading = readText(text, dialect, plans);
   const { scanned, classification } = reading;
+  if (dialect === "postgres" && text.includes("\\")) {
+    const sql = withoutRestrict(text, scanned);
+    if (sql !== text) return newPlan(plans, sql, dialect, isOneOff);
+    const psqlCommand = findPsqlCommand(text, scanned);
+    if (psqlCommand) return { ...newPlan(plans, "psql", dialect, isOneOff), text, psqlCommand };
+  }
   const { session, effects, left, leftIfEscaped } = analyseSession(text, reading, dialect);
   const loss = session ? lossOf(session, dialect) : undefined;
   const refusal = session ? refusalOf(session, dialect) : undefined;
@@ -178,7 +194,11 @@ function newPlan(
     refusal,
     control: mayControl ? readTransactionControl(scanned, dialect) : undefined,
     commitsOpen: commitsOpen(dialect, text, classification),
-    placeholders: analyse(text, dialect, scanned),
+    placeholders: analyse(
+      dialect === "mysql" && statements === 0 ? NO_OPERATION : text,
+      dialect,
+      scanned,
+    ),
     isOneOff,
     ofShape: undefined,
     pace: freshPace(),

@@ -11,6 +11,7 @@ import type { Answer, Result } from "../model/result.ts";
 import type { Classification, Statement } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
+import { psqlError } from "../statement/psql-commands.ts";
 import { freshPace } from "../time/pace.ts";
 import { unknownCost } from "../time/statement-cost.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
@@ -140,10 +141,14 @@ export function checkStatement(
 ): Statement {
   try {
     refuseTooMany(client, params.length);
-    const { classification, placeholders } = planFor(client.plans, text, client.dialect);
-    if (classification.statements !== 1) {
-      const held = classification.statements === 0 ? "nothing" : "several";
-      throw new UsageError(`Each item of a batch must be one statement, but this one has ${held}`);
+    const { classification, placeholders, psqlCommand } = planFor(
+      client.plans,
+      text,
+      client.dialect,
+    );
+    if (psqlCommand) throw psqlError(psqlCommand);
+    if (classification.statements > 1) {
+      throw new UsageError("Each item of a batch must be one statement, but this one has several");
     }
     if (classification.intent === "transaction") {
       throw new UsageError(
