@@ -135,7 +135,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: "drizzle-1",
           include: [
-            "test/adapters/integrations/drizzle/{dates,drizzle,migration-files,mysql-values,planetscale,scripted,values}.test.ts",
+            "test/adapters/integrations/drizzle/{dates,drizzle,migrate,migrate-mysql,migration-files,mysql-values,planetscale,scripted,values}.test.ts",
             OF_DRIZZLE_1,
           ],
         },

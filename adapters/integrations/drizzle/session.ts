@@ -17,10 +17,10 @@ import {
   type TransactionOptions,
   UsageError,
 } from "../../../mod.ts";
-import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
 import { runAsBatch, type SendStatement } from "./batch.ts";
 import { replaceInSelection } from "./columns-v0.ts";
 import type { DrizzleInternals } from "./config.ts";
+import type { Migration } from "./migration-files.ts";
 import { exportOf, isV1 } from "./release.ts";
 
 /** The result shape that Drizzle requests: rows as arrays of values (`all`), or a full driver result (`execute`). */
@@ -86,8 +86,25 @@ type TransactionClass = new (...internals: readonly unknown[]) => {
 export interface HoldfastSession {
   /** Sends the queries as one transaction. */
   batch(items: readonly unknown[]): Promise<unknown[]>;
-  /** Runs Drizzle's migrator on the primary. `database` is the Drizzle database object that owns this session. */
-  migrate(database: object, migrations: unknown, config: unknown): Promise<void>;
+  /** `database` is the Drizzle database object that owns this session. */
+  migrator(database: object, config: unknown): Migrator;
+}
+
+/** Drizzle's migrator, which creates and reads the history table, and applies what that lacks. */
+export interface Migrator {
+  readonly session: Session;
+  /** The options with which a target has to send each statement. */
+  readonly options: QueryOptions;
+  run(migrations: readonly Migration[], target: MigrationTarget): Promise<void>;
+}
+
+/** Where the migrator's statements run. */
+export interface MigrationTarget {
+  readonly send: SendStatement;
+  /** Stands for the migrator's transaction. `work` calls `send`. */
+  atomically<T>(work: () => Promise<T>): Promise<T>;
+  /** Whether the next statement of that transaction is left out. */
+  skips?(): boolean;
 }
 
 /**
@@ -146,21 +163,18 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
   class DrizzleSession extends Remote implements HoldfastSession {
     readonly #getExecutor: () => Session | Transaction;
     readonly #internals: DrizzleInternals;
-    /** The send function for newly prepared queries. `#runV0` replaces it temporarily to intercept a batched query. */
+    /** The send function for newly prepared queries. `#runV0` replaces it to intercept a batched query, `migrator` for good. */
     #send: SendStatement;
-    readonly #transactionOptions: TransactionOptions | undefined;
 
     constructor(
       getExecutor: () => Session | Transaction,
       internals: DrizzleInternals,
-      options: QueryOptions = binding.options,
-      transactionOptions?: TransactionOptions,
     ) {
       super(undefined, internals.dialect, internals.schema, internals.options);
       this.#getExecutor = getExecutor;
       this.#internals = internals;
-      this.#transactionOptions = transactionOptions;
-      this.#send = async (text, params) => await getExecutor().query<RawRow>(text, params, options);
+      this.#send = async (text, params) =>
+        await getExecutor().query<RawRow>(text, params, binding.options);
     }
 
     override prepareQuery(...prepareArgs: readonly unknown[]): DrizzlePreparedQuery {
@@ -201,7 +215,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
         const drizzleTx = new HoldfastTransaction(tx, this.#internals, 0);
         if (snapshot !== undefined) await drizzleTx.setTransaction({ snapshot });
         return await work(drizzleTx);
-      }, { ...toTransactionOptions(config, snapshot !== undefined), ...this.#transactionOptions });
+      }, toTransactionOptions(config, snapshot !== undefined));
     }
 
     async batch(items: readonly unknown[]): Promise<unknown[]> {
@@ -237,27 +251,28 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
       return this.#prepare(send, [query, mode, false, mapper]).execute();
     }
 
-    async migrate(database: object, migrations: unknown, config: unknown): Promise<void> {
+    migrator(database: object, config: unknown): Migrator {
       const executor = this.#getExecutor();
-      const options: QueryOptions = {
-        ...binding.options,
-        // A lagging replica could miss a migration in the migrations table, which would then run twice.
-        readPreference: "primary",
-        ..."transaction" in executor && { timeoutMs: timeoutOf(executor) },
-      };
-      const session = new DrizzleSession(this.#getExecutor, this.#internals, options, {
-        timeoutMs: MAX_TIMEOUT_MS,
-      });
-      if (isV1(core)) {
-        const onPrimary: unknown = Object.create(database, { session: { value: session } });
-        await (exportOf(core, "migrate") as Migrate)(migrations, onPrimary, config);
-      } else {
-        await (this.#internals.dialect as { migrate: Migrate }).migrate(
-          migrations,
-          session,
-          config,
+      if (!("transaction" in executor)) {
+        throw new UsageError(
+          "migrate() has transactions of its own: give it the database object, not a transaction",
         );
       }
+      const run: Migrator["run"] = async (migrations, target) => {
+        const session = new DrizzleSession(this.#getExecutor, this.#internals);
+        session.#send = target.send;
+        const execute = async (query: SQL) => target.skips?.() || await session.execute(query);
+        // The migrators of both releases only call `execute` in their transaction, and ignore its result.
+        session.transaction = (work) => target.atomically(() => work({ execute }));
+        if (isV1(core)) {
+          const onTarget: unknown = Object.create(database, { session: { value: session } });
+          await (exportOf(core, "migrate") as Migrate)(migrations, onTarget, config);
+        } else {
+          const dialect = this.#internals.dialect as { migrate: Migrate };
+          await dialect.migrate(migrations, session, config);
+        }
+      };
+      return { session: executor, options: binding.options, run };
     }
   }
 
