@@ -14,6 +14,7 @@ import {
   UsageError,
 } from "../../../../mod.ts";
 import { lazyStatement } from "../../../../src/lazy-sql.ts";
+import type { BoundText } from "../../../../src/model/transaction.ts";
 import { readSql } from "../../../../src/options/statement.ts";
 import { classify } from "../../../../src/statement/classify.ts";
 import { render } from "../../../../src/statement/tag/fragment.ts";
@@ -27,6 +28,13 @@ import { withMigrationLockOfRequest } from "../../../shared/query-builders/migra
 import { setsCaching } from "./next-cache.ts";
 import { findPackage, notingQuery } from "./parsers.ts";
 import { nestedText, type QueryData, SqlTemplate, textOf, UnsafeRawSql } from "./template.ts";
+import {
+  type ListOptions,
+  loneControlResult,
+  MigrationWatch,
+  sendInOneRequest,
+  sendOnReserved,
+} from "./transaction-control.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
 import { parameterText, resultOf } from "./values.ts";
 
@@ -36,6 +44,7 @@ type Options = HTTPTransactionOptions<boolean, boolean>;
 interface Source {
   readonly db: Holdfast | Session | undefined;
   readonly options: Options;
+  readonly migration: MigrationWatch;
 }
 
 /**
@@ -52,7 +61,7 @@ export function neon<Arrays extends boolean = false, Full extends boolean = fals
     : db
     ? options
     : target;
-  const source: Source = { db, options: { ...given as Options } };
+  const source: Source = { db, options: { ...given as Options }, migration: new MigrationWatch() };
   refuseTypes(source.options);
   const { connectionString, host, hostname } = source.options;
   if (!(db || connectionString || host || hostname)) {
@@ -144,7 +153,7 @@ class Statement {
 
   async #run(): Promise<unknown> {
     const { db } = this.#source;
-    return db ? await this.#lazy(db) : (await request(this.#source, this))[0];
+    return db ? await this.#lazy(db) : await requestAlone(this.#source, this);
   }
 
   /** The rules of `lazySql` decide for which tenant it runs. A new one for each run, because that keeps its result. */
@@ -152,7 +161,7 @@ class Statement {
     const make = () =>
       lazyStatement(textOf(this.queryData), db, async (handle) => {
         const source = { ...this.#source, db: handle as Holdfast | Session };
-        return (await request(source, this))[0];
+        return await requestAlone(source, this);
       });
     return isClient(db) ? db["~scoped"]().runAs(this.#madeIn, make) : make();
   }
@@ -173,11 +182,19 @@ const TO_LISTEN = 'Listen on a Client of "holdfast/compat/neon-serverless"';
 const OF_LOGIN = ["connectionString", "authToken", ...Object.keys(URL_PARTS)];
 const OF_REQUEST = [...OF_LOGIN, "buffer"];
 
+function requestAlone(source: Source, statement: Statement): Promise<unknown> {
+  return source.migration.run(
+    statement.queryData,
+    async (isOfMigration) => (await request(source, statement, undefined, isOfMigration))[0],
+  );
+}
+
 /** Sends one statement, or a list as a transaction. */
 async function request(
   source: Source,
   sent: Statement | readonly Statement[],
   ofTransaction?: Options,
+  isOfMigration = false,
 ): Promise<unknown[]> {
   const isAlone = sent instanceof Statement, statements = [sent].flat();
   const options = merged(source.options, isAlone ? sent.opts : ofTransaction);
@@ -194,28 +211,24 @@ async function request(
       const whole = isAlone ? textOf(one.queryData) : one.fragment;
       const { text: given, params } = readSql(session["~statementOwner"], whole, undefined);
       const text = withMigrationLockOfRequest(given.toWellFormed());
-      const plan = session["~planOf"](text);
-      refuseScript(plan);
-      if (isAlone) {
-        refuseSessionUse(plan, plan.left?.state === "listen" ? TO_LISTEN : TOGETHER);
-      }
+      refuseScript(session["~planOf"](text));
       return {
         text,
         params: ("params" in one.queryData ? one.queryData.params : params).map(parameterText),
       };
     });
     const signal = options.fetchOptions?.["signal"] as AbortSignal | undefined;
-    const how = { raw: true, timeoutMs: timeoutOf(session), ...signal && { signal } };
+    const how = { timeoutMs: timeoutOf(session), ...signal && { signal } };
     const [first] = texts;
     const importing = findPackage(options.fullResults === true && options.types === undefined);
     const results = isAlone && first
-      ? [await session.query(first.text, first.params, how)]
-      : await session.batch(texts, { ...how, ...modeOf(options) });
-    if (address) address.hasAnswered = true;
+      ? [await sendAlone(session, first, how, isOfMigration)]
+      : await sendList(session, texts, { ...how, ...modeOf(options) }, source.db === undefined);
+    if (address && results[0]?.attempts !== 0) address.hasAnswered = true;
     if (importing) await importing;
     return results.map((result, at) => {
       const own = statements[at]?.opts;
-      return resultOf(result as Result<never> as Result<RawRow>, {
+      return resultOf(result, {
         ...merged(options, own),
         types: own?.types,
       });
@@ -223,6 +236,31 @@ async function request(
   } catch (error) {
     throw toNeonError(error);
   }
+}
+
+async function sendAlone(
+  session: Session,
+  { text, params }: BoundText,
+  limits: Pick<ListOptions, "timeoutMs" | "signal">,
+  isOfMigration: boolean,
+): Promise<Result<RawRow>> {
+  const plan = session["~planOf"](text), result = loneControlResult(plan, isOfMigration);
+  if (result) return result;
+  refuseSessionUse(plan, plan.left?.state === "listen" ? TO_LISTEN : TOGETHER);
+  return await session.query<RawRow>(text, params, { ...limits, raw: true });
+}
+
+async function sendList(
+  session: Session,
+  texts: readonly BoundText[],
+  options: ListOptions,
+  isOwnClient: boolean,
+): Promise<readonly Result<RawRow>[]> {
+  if (texts.some(({ text }) => session["~planOf"](text).classification.intent === "transaction")) {
+    return await (isOwnClient ? sendInOneRequest : sendOnReserved)(session, texts, options);
+  }
+  // With `raw` the rows are `RawRow`s, which the return type of `batch` does not express.
+  return await session.batch(texts, { ...options as object, raw: true }) as never;
 }
 
 /** A function that holdfast does not know may write. */
@@ -256,9 +294,11 @@ function refuseRequestOptions(options: Options): void {
   );
 }
 
-function modeOf({ isolationLevel, readOnly = false, deferrable }: Options): object {
+function modeOf(
+  { isolationLevel, readOnly = false, deferrable }: Options,
+): Omit<ListOptions, "timeoutMs"> {
   // The client refuses an unknown level.
-  const isolation = isolationLevel && (LEVELS[isolationLevel] ?? isolationLevel);
+  const isolation = isolationLevel && (LEVELS[isolationLevel] ?? isolationLevel as Isolation);
   return {
     readOnly,
     isolation,

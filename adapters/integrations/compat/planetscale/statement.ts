@@ -5,6 +5,7 @@
  */
 
 import type { QueryOptions, ReservedConnection, Result, Session } from "../../../../mod.ts";
+import { withoutByteOrderMark } from "../../../../src/statement/lexer.ts";
 import type { Plan } from "../../../../src/statement/statement-cache.ts";
 import {
   type TransactionCommand,
@@ -45,7 +46,7 @@ export class Statement {
     const { classification: { intent, callsUnknown }, placeholders } = this.plan;
     this.exchange = {
       encode: () => undefined,
-      query,
+      query: query === undefined ? undefined : textToSend(query, this.plan),
       session: start.session,
       characteristics: this.command === "begin" ? start.characteristics : undefined,
       mayBeCached: query !== undefined && intent === "read" && callsUnknown !== true,
@@ -94,4 +95,9 @@ export class Statement {
   #options(options: QueryOptions): QueryOptions {
     return Object.defineProperty(options, "values", { value: this.exchange });
   }
+}
+
+/** A part of a migration may begin with its file's byte order mark, or have no statement. */
+function textToSend(query: string, { classification, placeholders }: Plan): string {
+  return classification.statements === 0 ? placeholders.text : withoutByteOrderMark(query);
 }
