@@ -6,7 +6,7 @@
 
 import type { MigrationConfig } from "drizzle-orm/migrator";
 import * as core from "drizzle-orm/pg-core";
-import type { RawRow } from "../../../mod.ts";
+import type { RawRow, Transaction } from "../../../mod.ts";
 import { psqlError } from "../../../src/statement/psql-commands.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.ts";
@@ -94,13 +94,22 @@ async function inLockedTransaction(
   timeoutMs: number,
   work: (send: SendStatement) => Promise<void>,
 ): Promise<void> {
-  await retryWhileLocked(session, () =>
-    session.transaction(async (tx) => {
-      const { rows } = await tx.query(whereLocked(key, "transaction"));
-      if (rows.length > 0) return "locked";
-      await work(async (text, params) => await tx.query<RawRow>(text, params, options));
-      return "done";
-    }, { isolation: "read committed", timeoutMs, exactlyOnce: false }));
+  // It rolls the transaction back. A COMMIT that is cut off would be reported as ambiguous.
+  const locked = new Error("Another migrate() has the lock");
+  const attempt = async (tx: Transaction): Promise<void> => {
+    const { rows } = await tx.query(whereLocked(key, "transaction"));
+    if (rows.length > 0) throw locked;
+    await work(async (text, params) => await tx.query<RawRow>(text, params, options));
+  };
+  await retryWhileLocked(
+    session,
+    () =>
+      session.transaction(attempt, { isolation: "read committed", timeoutMs, exactlyOnce: false })
+        .catch((error: unknown) => {
+          if (error !== locked) throw error;
+          return "locked";
+        }),
+  );
 }
 
 /** SET TRANSACTION counts, because it has to come before the query that takes the lock. */

@@ -32,8 +32,7 @@ import {
   type ListOptions,
   loneControlResult,
   MigrationWatch,
-  sendInOneRequest,
-  sendOnReserved,
+  sendWithControl,
 } from "./transaction-control.ts";
 import type { HTTPTransactionOptions, NeonQueryFunction } from "./types.ts";
 import { parameterText, resultOf } from "./values.ts";
@@ -257,7 +256,7 @@ async function sendList(
   isOwnClient: boolean,
 ): Promise<readonly Result<RawRow>[]> {
   if (texts.some(({ text }) => session["~planOf"](text).classification.intent === "transaction")) {
-    return await (isOwnClient ? sendInOneRequest : sendOnReserved)(session, texts, options);
+    return await sendWithControl(session, texts, options, isOwnClient);
   }
   // With `raw` the rows are `RawRow`s, which the return type of `batch` does not express.
   return await session.batch(texts, { ...options as object, raw: true }) as never;

@@ -13,10 +13,11 @@ import {
   type Session,
   UsageError,
 } from "../../../../mod.ts";
+import type { Statement } from "../../../../src/model/statement.ts";
 import type { BoundText } from "../../../../src/model/transaction.ts";
 import { bind } from "../../../../src/statement/placeholders.ts";
 import { psqlError } from "../../../../src/statement/psql-commands.ts";
-import type { Plan } from "../../../../src/statement/statement-cache.ts";
+import { type Plan, refusalTogether } from "../../../../src/statement/statement-cache.ts";
 import { afterCommit } from "../../../shared/query-builders/partial-commit.ts";
 import type { QueryData } from "./template.ts";
 
@@ -70,20 +71,84 @@ export interface ListOptions {
   readonly deferrable: boolean;
 }
 
-/** Sends a list with transaction control as Neon's driver does. It is not sent again once it may have run. */
-export async function sendInOneRequest(
+/** Sends a list that has transaction control. Throws beforehand what `batch()` would throw. */
+export function sendWithControl(
   session: Session,
   texts: readonly BoundText[],
+  options: ListOptions,
+  isOwnClient: boolean,
+): Promise<Result<RawRow>[]> {
+  const { plans } = session["~parts"].client;
+  for (const { text } of texts) {
+    const { psqlCommand } = session["~planOf"](text);
+    if (psqlCommand) throw psqlError(psqlCommand);
+  }
+  const refusal = refusalTogether(plans, texts.map(({ text }) => text), "postgres");
+  if (refusal !== undefined) throw new UsageError(refusal);
+  return (isOwnClient ? sendOverHttp : sendOnReserved)(session, texts, options);
+}
+
+/**
+ * Sends the list in one request, as Neon's driver does. Only a BEGIN after the end of its
+ * transaction starts another request, because the connector takes no BEGIN over HTTP.
+ */
+async function sendOverHttp(
+  session: Session,
+  texts: readonly BoundText[],
+  options: ListOptions,
+): Promise<Result<RawRow>[]> {
+  const results: Result<RawRow>[] = [];
+  for (const statements of requestsOf(session, texts)) {
+    const isFirst = results.length === 0;
+    try {
+      const own = isFirst ? options : { ...options, ...PLAIN };
+      for (const result of await sendRequest(session, statements, own)) results.push(result);
+    } catch (error) {
+      throw isFirst || !isHoldfastError(error) ? error : afterCommit(error, PARTLY_COMMITTED);
+    }
+  }
+  return results.map((result, at) =>
+    session["~planOf"](texts[at]?.text ?? "").control?.loneBegin === undefined
+      ? result
+      : { ...result, command: "BEGIN" }
+  );
+}
+
+const PLAIN = { readOnly: false, isolation: undefined, deferrable: false };
+const PARTLY_COMMITTED = "The statements before the list's COMMIT are committed";
+
+/** Checks and binds the statements. Each request is a transaction, so of a BEGIN only its modes remain. */
+function requestsOf(session: Session, texts: readonly BoundText[]): Statement[][] {
+  const requests: Statement[][] = [[]];
+  let isOpen = true, left: Plan["left"];
+  for (const { text, params } of texts) {
+    const plan = session["~planOf"](text), { control, classification, placeholders } = plan;
+    const modes = control?.loneBegin?.replace(/^\w+(?: work| transaction)?/, "");
+    left ??= plan.left;
+    if (modes !== undefined && !isOpen) {
+      if (left) {
+        throw new UsageError(
+          `What ${left.by} leaves would not last beyond a later COMMIT and BEGIN. Nothing was sent: ` +
+            "use SET LOCAL in each transaction, or COMMIT AND CHAIN",
+        );
+      }
+      requests.push([]);
+    }
+    if (control?.movesBoundary) isOpen = control.leavesOpen;
+    const sent = modes === undefined ? placeholders.text : modes && `set transaction${modes}`;
+    requests.at(-1)?.push({ text: sent, params: bind(placeholders, params), classification });
+  }
+  return requests;
+}
+
+/** It is not sent again once it may have run. */
+async function sendRequest(
+  session: Session,
+  statements: readonly Statement[],
   { timeoutMs, signal, ...terms }: ListOptions,
 ): Promise<readonly Result<RawRow>[]> {
-  const statements = texts.map(({ text, params }) => {
-    const { placeholders, classification, psqlCommand } = session["~planOf"](text);
-    if (psqlCommand) throw psqlError(psqlCommand);
-    return { text: placeholders.text, params: bind(placeholders, params), classification };
-  });
-  // As for a script, this plan says that a part may be committed before an error.
+  // As for a script, this plan says whether a part may be committed before an error.
   const script = session["~planOf"](statements.map(({ text }) => text).join("\n;"));
-  if (script.refusal !== undefined) throw new UsageError(script.refusal);
   const text = "batch", placeholders = { text, expected: undefined, style: "none" } as const;
   const { rows } = await session["~parts"].run<Result<RawRow>>(() => ({
     text,
@@ -98,13 +163,12 @@ export async function sendInOneRequest(
 }
 
 /** The same on an application's client, whose settings and connector may need a session for it. */
-export function sendOnReserved(
+function sendOnReserved(
   session: Session,
   texts: readonly BoundText[],
   { readOnly, isolation, deferrable, ...limits }: ListOptions,
 ): Promise<Result<RawRow>[]> {
   const plans = texts.map(({ text }) => session["~planOf"](text));
-  for (const { psqlCommand } of plans) if (psqlCommand) throw psqlError(psqlCommand);
   if (isolation !== undefined && !/^[a-z ]+$/.test(isolation)) {
     throw new UsageError("isolationLevel must be ReadCommitted, RepeatableRead or Serializable");
   }
@@ -125,7 +189,7 @@ export function sendOnReserved(
     } catch (error) {
       const isAfterEnd = plans.slice(0, results.length).some(({ control }) => control?.endsOther);
       if (!isAfterEnd || !isHoldfastError(error)) throw error;
-      throw afterCommit(error, "The statements before the list's COMMIT are committed");
+      throw afterCommit(error, PARTLY_COMMITTED);
     }
   }, limits);
 }
