@@ -44,7 +44,7 @@ describe("migrate() of holdfast/drizzle", () => {
     using config = migrationsOf([BACKFILL]);
     await finish(migrate(drizzle(db.session(options)), config));
     expect(a.statements).toContain(BACKFILL);
-    expect(a.statements).toContain("commit");
+    expect(a.statements.at(-1)).toBe("commit");
   });
 
   test("waits for a lock on the table of migrations", async () => {
@@ -61,7 +61,7 @@ describe("migrate() of holdfast/drizzle", () => {
     a.clock.after(SLOW_MS / 2, () => stop.abort());
     await expect(finish(migrate(drizzle(db.session({ signal: stop.signal })), config))).rejects
       .toMatchObject({ code: "ABORTED" });
-    expect(a.statements).not.toContain("commit");
+    expect(a.statements.slice(a.statements.indexOf(BACKFILL))).not.toContain("commit");
   });
 
   test("leaves the timeout of other transactions", async () => {

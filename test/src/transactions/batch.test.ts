@@ -159,7 +159,7 @@ describe("batch() rejects before sending", () => {
     ["parameters that are not a list", [{ text: "select ?", params: 7 }], { code: "OPTION" }],
     ["a missing parameter", ["select 1", "select ?"], { code: "PARAMETER", statement: 1 }],
     ["two statements in one", ["select 1; select 2"], { code: "USAGE", statement: 0 }],
-    ["a blank statement", ["select 1", " "], { code: "USAGE", statement: 1 }],
+    ["a command of psql", ["select 1", "\\dt"], { sqlState: "42601", statement: 1 }],
     ["a COMMIT", ["select 1", "commit"], { code: "USAGE", statement: 1 }],
     ["a savepoint", ["savepoint s"], { code: "USAGE", statement: 0 }],
   ])("%s", async (_, statements, error) => {

@@ -73,7 +73,6 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     "update t set s = 'b'",
     "select x from t",
     "selec",
-    "",
   ),
   "the state of a session": inTurn(
     "set @a = 5",

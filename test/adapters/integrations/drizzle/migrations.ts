@@ -39,7 +39,10 @@ export function folderOf(
 }
 
 /** A table with one price, which a migration that runs twice would multiply twice. */
-export const PRICES = ["create table prices (price int)", "insert into prices values (5)"];
+export const PRICES: readonly string[] = [
+  "create table prices (price int)",
+  "insert into prices values (5)",
+];
 export const TO_CENTS = "update prices set price = price * 100";
 
 /** The ways in which files have transaction control, for PostgreSQL. Each follows `PRICES`. */
