@@ -132,9 +132,9 @@ describe("every entry of the packed package", () => {
     }).finally(() => db.close());`;
     const code = await bundleForEdge(text, project.folder);
     writeFileSync(join(project.folder, "migrate.mjs"), text);
-    // No package can be found from this folder. Node before 20.16 lacks the function.
+    // No package can be found from this folder.
     const alone = join(config.migrationsFolder, "bundle.mjs");
-    writeFileSync(alone, `delete process.getBuiltinModule;${code}`);
+    writeFileSync(alone, code);
     for (
       const [command = "", ...args] of [
         ["node", "migrate.mjs"],

@@ -33,8 +33,8 @@ const RELEASES = [["0.45", "drizzle-orm"], ["1.0", "drizzle-orm-1"]] as const;
 
 /** The parts of a driver's folder in Drizzle that are used. Their types differ between the releases. */
 interface DrizzleDriver {
-  drizzle(config: { client: unknown }): unknown;
-  migrate(database: unknown, config: { migrationsFolder: string }): Promise<unknown>;
+  readonly drizzle: (config: { client: unknown }) => unknown;
+  readonly migrate: (database: unknown, config: { migrationsFolder: string }) => Promise<unknown>;
 }
 
 async function apply(version: string, entry: string, client: unknown, files: Files): Promise<void> {

@@ -36,12 +36,12 @@ describe.skipIf(missing)(`migrate() at PlanetScale ${missing ?? ""}`, () => {
     return Object.values((await ask(query))[0] ?? {})[0];
   }
 
-  async function expectStored(recorded: number): Promise<void> {
+  async function stored(): Promise<object> {
     const [row] = await ask(
       "select price, (select count(*) from __drizzle_migrations) as n from prices",
     );
-    expect(Object.values(row ?? {}).map(Number)).toEqual([500, recorded]);
-    expect(await holderOfLock()).toBeNull();
+    const [price, recorded] = Object.values(row ?? {}).map(Number);
+    return { price, recorded, holder: await holderOfLock() };
   }
 
   async function stopAtGate(files: readonly (readonly string[])[]) {
@@ -54,12 +54,12 @@ describe.skipIf(missing)(`migrate() at PlanetScale ${missing ?? ""}`, () => {
 
   test("three instances on a new database apply each file once", async () => {
     await Promise.all([1, 2, 3].map(() => apply([PRICES, ["COMMIT;", "BEGIN;", TO_CENTS]])));
-    await expectStored(2);
+    expect(await stored()).toEqual({ price: 500, recorded: 2, holder: null });
   });
 
   test("empty parts and byte order marks do not stop a file", async () => {
     await apply(UNTIDY);
-    await expectStored(5);
+    expect(await stored()).toEqual({ price: 500, recorded: 5, holder: null });
   });
 
   test("the lock's session stays in use during a long statement, and a signal ends a wait", async () => {
@@ -72,7 +72,7 @@ describe.skipIf(missing)(`migrate() at PlanetScale ${missing ?? ""}`, () => {
     expect(await failureOf(apply([PRICES], stop.signal))).toMatchObject({ code: "ABORTED" });
     await holder.open();
     await holder.done;
-    await expectStored(2);
+    expect(await stored()).toEqual({ price: 500, recorded: 2, holder: null });
   });
 
   test("a holder that loses its lock stops, and another takes over", async () => {
@@ -84,7 +84,7 @@ describe.skipIf(missing)(`migrate() at PlanetScale ${missing ?? ""}`, () => {
       message: expect.stringContaining("lost its lock"),
     });
     await apply(files);
-    await expectStored(2);
+    expect(await stored()).toEqual({ price: 500, recorded: 2, holder: null });
   });
 
   test("an error says whether a part is committed", async () => {

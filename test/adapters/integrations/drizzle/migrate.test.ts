@@ -145,8 +145,8 @@ describe.skipIf(missing)(`migrate() ${missing ?? ""}`, () => {
       const db = open();
       for (const [name, file] of Object.entries({ ...WITH_COMMIT, ...WITH_COMMIT_IN_SCRIPT })) {
         await apply(db, [PRICES, file, ["select 1"]]);
-        expect(await stored(), name).toEqual({ price: 500, recorded: 3, locks: 0 });
-        expect(await count("pg_index where not indisvalid"), name).toBe(0);
+        expect({ name, ...await stored() }).toEqual({ name, price: 500, recorded: 3, locks: 0 });
+        expect(await count("pg_index where not indisvalid")).toBe(0);
         await ask("drop schema drizzle cascade; drop table prices; drop type if exists mood");
       }
     });
