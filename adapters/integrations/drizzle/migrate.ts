@@ -13,7 +13,7 @@ import { MAX_TIMEOUT_MS, timeoutOf } from "../../shared/query-builders/session.t
 import type { SendStatement } from "./batch.ts";
 import { migrateOnConnection } from "./migration-connection.ts";
 import { type Migration, readMigrations } from "./migration-files.ts";
-import { keyOf, retryWhileLocked, whereLocked } from "./migration-lock.ts";
+import { isLocked, keyOf, retryWhileLocked, tryLock } from "./migration-lock.ts";
 import type { HoldfastMySqlDatabase } from "./mysql.ts";
 import type { HoldfastPgDatabase } from "./postgres.ts";
 import { isV1, type Schema } from "./release.ts";
@@ -97,8 +97,8 @@ async function inLockedTransaction(
   // It rolls the transaction back. A COMMIT that is cut off would be reported as ambiguous.
   const locked = new Error("Another migrate() has the lock");
   const attempt = async (tx: Transaction): Promise<void> => {
-    const { rows } = await tx.query(whereLocked(key, "transaction"));
-    if (rows.length > 0) throw locked;
+    const { rows } = await tx.query<RawRow>(tryLock(key, "transaction"), [], { raw: true });
+    if (isLocked(rows[0])) throw locked;
     await work(async (text, params) => await tx.query<RawRow>(text, params, options));
   };
   await retryWhileLocked(

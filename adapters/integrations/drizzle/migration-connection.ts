@@ -19,7 +19,7 @@ import type { Plan } from "../../../src/statement/statement-cache.ts";
 import { afterCommit } from "../../shared/query-builders/partial-commit.ts";
 import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
 import type { Migration } from "./migration-files.ts";
-import { retryWhileLocked, whereLocked } from "./migration-lock.ts";
+import { isLocked, retryWhileLocked, tryLock } from "./migration-lock.ts";
 import { SeparateLock } from "./separate-lock.ts";
 import type { MigrationTarget, Migrator } from "./session.ts";
 
@@ -38,8 +38,8 @@ export async function migrateOnConnection(
     const isOwn = session.dialect === "postgres" && await hasOwnSession(reservation, native, plans);
     if (isOwn && !plans.some(releasesLocks)) {
       await retryWhileLocked(session, async () => {
-        const { rows } = await reservation.run({ text: whereLocked(key, "session"), params: [] });
-        return rows.length > 0 ? "locked" : "taken";
+        const attempt = { text: tryLock(key, "session"), params: [], options: { raw: true } };
+        return isLocked((await reservation.run<RawRow>(attempt)).rows[0]) ? "locked" : "taken";
       });
     } else lock = await SeparateLock.take(session, reservation, key);
     // Settings for one transaction would put CREATE INDEX CONCURRENTLY into a transaction.
@@ -78,7 +78,10 @@ async function hasOwnSession(
   throw poolerError(endpoint, lending, `${problem}. No migration was applied`);
 }
 
-function poolerProblem({ left, control, classification, text }: Plan, hasSettings: boolean) {
+function poolerProblem(
+  { left, control, classification, text }: Plan,
+  hasSettings: boolean,
+): string | undefined {
   if (left) {
     return `what ${left.by} leaves in a migration would stay there, for the next client of the session`;
   }

@@ -8,7 +8,7 @@
  */
 
 import type { MigrationConfig } from "drizzle-orm/migrator";
-import { AbortedError, ClosedError, type Session } from "../../../mod.ts";
+import { AbortedError, ClosedError, type RawRow, type Session } from "../../../mod.ts";
 import { wait } from "../../../src/async/wait.ts";
 import type { Dialect } from "../../../src/model/statement.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
@@ -25,10 +25,15 @@ export async function keyOf(config: MigrationConfig, dialect: Dialect): Promise<
   return BigInt(`0x${hash.slice(0, 15)}`);
 }
 
-/** A PostgreSQL query that takes the lock, or returns a row if another session has it. */
-export function whereLocked(key: bigint, lastsFor: "transaction" | "session"): string {
+/** A PostgreSQL query that takes the lock if it is free. */
+export function tryLock(key: bigint, lastsFor: "transaction" | "session"): string {
   const name = lastsFor === "session" ? "pg_try_advisory_lock" : "pg_try_advisory_xact_lock";
-  return `select 1 where not pg_catalog.${name}(${key})`;
+  return `select pg_catalog.${name}(${key})::int`;
+}
+
+/** Whether the raw row of that query, or of MySQL's `get_lock()` or `is_free_lock()`, says that another session has it. */
+export function isLocked(row: RawRow | undefined): boolean {
+  return row?.[0] === "0" || row?.[0] === null;
 }
 
 /** Repeats `attempt` until it has another result than `locked`, the session's signal fires, or the client is closed. */

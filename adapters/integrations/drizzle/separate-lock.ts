@@ -26,7 +26,7 @@ import {
 import { messageOf } from "../../../src/model/failure.ts";
 import type { Executed } from "../../../src/model/outcome.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
-import { retryWhileLocked, whereLocked } from "./migration-lock.ts";
+import { isLocked, retryWhileLocked, tryLock } from "./migration-lock.ts";
 
 /** A pooler may limit how long a transaction is idle, in whole seconds. All limits are our choice. */
 const HEARTBEAT_MS = 500;
@@ -71,7 +71,7 @@ export class SeparateLock {
     let shortages = 0;
     return await retryWhileLocked(session, async () => {
       // A waiter opens no second connection, which could take a session that the holder needs.
-      if (await isLocked(reservation, key)) {
+      if (await isHeldElsewhere(reservation, key)) {
         shortages = 0;
         return "locked";
       }
@@ -139,7 +139,7 @@ export class SeparateLock {
 
   async #attemptOnMysql(): Promise<"taken" | "locked"> {
     const row = await this.#ask(`select get_lock(${nameOf(this.#key)}, 0)`);
-    if (row !== undefined && row[0] !== "1") return "locked";
+    if (isLocked(row)) return "locked";
     this.#state = "held";
     await this.#ask(IDLE_LIMIT).catch(() => {});
     this.#holder = (await this.#ask(holderQuery(this.#key)))?.[0];
@@ -147,10 +147,10 @@ export class SeparateLock {
   }
 
   async #attemptOnPostgres(): Promise<"taken" | "locked" | "no second session"> {
-    const text = `${BEGIN}; ${WITHOUT_TIMEOUTS}; ${whereLocked(this.#key, "transaction")}`;
+    const text = `${BEGIN}; ${WITHOUT_TIMEOUTS}; ${tryLock(this.#key, "transaction")}`;
     const locking = this.#ask(text);
     if (!await this.#getsSession(locking)) return "no second session";
-    if (await locking !== undefined) return "locked";
+    if (isLocked(await locking)) return "locked";
     this.#state = "held";
     const working = this.#reservation.run({ text: "select 1", params: [] });
     return await this.#getsSession(working) ? "taken" : "no second session";
@@ -184,15 +184,15 @@ export class SeparateLock {
   }
 }
 
-async function isLocked(reservation: Reservation, key: bigint): Promise<boolean> {
+async function isHeldElsewhere(reservation: Reservation, key: bigint): Promise<boolean> {
   const isMysql = reservation.client.dialect === "mysql";
-  const text = isMysql ? holderQuery(key) : whereLocked(key, "transaction");
+  const text = isMysql ? `select is_free_lock(${nameOf(key)})` : tryLock(key, "transaction");
   const { rows: [row] } = await reservation.run<RawRow>({
     text,
     params: [],
     options: { raw: true },
   });
-  return typeof row?.[0] === "string";
+  return isLocked(row);
 }
 
 function nameOf(key: bigint): string {

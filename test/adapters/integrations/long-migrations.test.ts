@@ -4,9 +4,10 @@ import { sql as drizzleSql } from "drizzle-orm";
 import { Kysely, sql } from "kysely";
 import { Migrator } from "kysely/migration";
 import { describe, expect, test } from "vitest";
-import { rows } from "../../../adapters/connectors/scripted/mod.ts";
-import { drizzle, migrate } from "../../../adapters/integrations/drizzle/mod.ts";
+import { rows, scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { drizzle, drizzleMySql, migrate } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { createHoldfast } from "../../../mod.ts";
 import { soloStage } from "../../support/stage/mod.ts";
 import { migrationsOf } from "./drizzle/migrations.ts";
 
@@ -113,3 +114,18 @@ describe("Kysely's Migrator", () => {
     )).rejects.toMatchObject({ code: "DEADLINE" });
   });
 });
+
+test.each(
+  [
+    ["postgres", drizzle],
+    ["mysql", drizzleMySql],
+  ] as const,
+)(
+  "migrate() does not wait at a scripted %s that gives every statement one row",
+  async (dialect, open) => {
+    const connector = scripted({ dialect });
+    await using db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector }] });
+    using config = migrationsOf([BACKFILL]);
+    await expect(migrate(open(db), config)).resolves.toBeUndefined();
+  },
+);
