@@ -4,9 +4,10 @@ import { sql as drizzleSql } from "drizzle-orm";
 import { Kysely, sql } from "kysely";
 import { Migrator } from "kysely/migration";
 import { describe, expect, test } from "vitest";
-import { rows } from "../../../adapters/connectors/scripted/mod.ts";
-import { drizzle, migrate } from "../../../adapters/integrations/drizzle/mod.ts";
+import { rows, scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { drizzle, drizzleMySql, migrate } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
+import { createHoldfast } from "../../../mod.ts";
 import { soloStage } from "../../support/stage/mod.ts";
 import { migrationsOf } from "./drizzle/migrations.ts";
 
@@ -44,7 +45,7 @@ describe("migrate() of holdfast/drizzle", () => {
     using config = migrationsOf([BACKFILL]);
     await finish(migrate(drizzle(db.session(options)), config));
     expect(a.statements).toContain(BACKFILL);
-    expect(a.statements).toContain("commit");
+    expect(a.statements.at(-1)).toBe("commit");
   });
 
   test("waits for a lock on the table of migrations", async () => {
@@ -61,7 +62,7 @@ describe("migrate() of holdfast/drizzle", () => {
     a.clock.after(SLOW_MS / 2, () => stop.abort());
     await expect(finish(migrate(drizzle(db.session({ signal: stop.signal })), config))).rejects
       .toMatchObject({ code: "ABORTED" });
-    expect(a.statements).not.toContain("commit");
+    expect(a.statements.slice(a.statements.indexOf(BACKFILL))).not.toContain("commit");
   });
 
   test("leaves the timeout of other transactions", async () => {
@@ -113,3 +114,18 @@ describe("Kysely's Migrator", () => {
     )).rejects.toMatchObject({ code: "DEADLINE" });
   });
 });
+
+test.each(
+  [
+    ["postgres", drizzle],
+    ["mysql", drizzleMySql],
+  ] as const,
+)(
+  "migrate() does not wait at a scripted %s that gives every statement one row",
+  async (dialect, open) => {
+    const connector = scripted({ dialect });
+    await using db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector }] });
+    using config = migrationsOf([BACKFILL]);
+    await expect(migrate(open(db), config)).resolves.toBeUndefined();
+  },
+);
