@@ -146,6 +146,10 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
   if (invalid.length > 0) return invalid;
   try {
     const sql = newInstance(target);
+    if (Symbol.for("holdfast.dropIn") in sql) {
+      const allowed = 'the package postgres itself. Use connect(url) of "holdfast/postgres"';
+      return [{ path: "", value: "an alias of holdfast/compat/postgres", allowed }];
+    }
     // postgres.js does not export its version. `sslnegotiation` came with 3.4.8, and `batch` with 4.
     if (!Reflect.has(sql.options, "sslnegotiation") && !("batch" in sql)) {
       const value = "a release of postgres.js that reports success for a write whose commit fails";

@@ -6,6 +6,7 @@
  */
 
 import type { Failure } from "../../model/failure.ts";
+import { FUNCTION_CODE } from "../../statement/session/code.ts";
 
 /**
  * Returns `found`: the names and values as JSON in hexadecimal. The identity comes last, because it may lack the right to
@@ -65,10 +66,10 @@ const CUSTOM_NAME =
 
 /**
  * Whether a custom setting has a value. PostgreSQL lists none, so their names come from the functions that are neither built
- * in (an OID below 16384) nor compiled (languages 12 and 13). A body in standard SQL is only in the function's definition.
+ * in (an OID below 16384) nor compiled (languages 12 and 13).
  */
 const HAS_CUSTOM_SETTING = `exists (select from pg_catalog.pg_proc, pg_catalog.regexp_matches(
-case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end, '${CUSTOM_NAME}', 'gi') as named
+${FUNCTION_CODE}, '${CUSTOM_NAME}', 'gi') as named
 where oid >= 16384 and prolang > 13 and pg_catalog.current_setting(named[1], true) <> '')`;
 
 /** Fails if the session may have other settings than `baseline`, an expression that may be NULL. */

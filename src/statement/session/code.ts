@@ -24,13 +24,16 @@ export interface StateEffects {
 
 export const NO_EFFECTS: StateEffects = { sets: false, holds: false };
 
+/** The code of a row of `pg_proc`. A body in standard SQL is only in the function's definition. */
+export const FUNCTION_CODE =
+  "case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end";
+
 /**
  * Selects the code to search: for each word of `$1`, the functions of that name, and those whose names their code has.
- * 16384 is the first OID of a function that is not built in. One with a body in standard SQL has its code only in its
- * definition.
+ * 16384 is the first OID of a function that is not built in.
  */
-export const SOURCES = `with recursive own (name, code) as (
-  select lower(proname), case when prosrc = '' then pg_catalog.pg_get_functiondef(oid) else prosrc end
+export const SOURCES: string = `with recursive own (name, code) as (
+  select lower(proname), ${FUNCTION_CODE}
   from pg_catalog.pg_proc where oid >= 16384
 ), used (word, code) as (
   select name, code from own where name = any(string_to_array($1, ','))

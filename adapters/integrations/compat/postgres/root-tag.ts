@@ -32,6 +32,8 @@ export function rootTag(config: Config): Sql {
     CLOSE,
     END: CLOSE,
     PostgresError,
+    // `holdfast/postgres-js` would retry over these retries, if `postgres` is an alias.
+    [Symbol.for("holdfast.dropIn")]: true,
     subscribe: leftOut(
       "subscribe()",
       "Use sql.listen() with a trigger, or keep postgres.js for logical replication",

@@ -26,6 +26,9 @@ export const PRIMARY_TIMELINE =
 /** The newest timeline in the names of the WAL files. Reads the WAL directory. */
 export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
   from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
+/** The row of the setting, with its source. */
+export const FROM_READ_ONLY_SETTING =
+  "from pg_show_all_settings() where name = 'default_transaction_read_only'";
 /**
  * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, or
  * for the `login`. A session's own setting does not count. The settings are scanned only if this one is on.
@@ -34,14 +37,14 @@ const REFUSES_WRITES =
   `case when not standby and current_setting('default_transaction_read_only') = 'on' then (
     select case when source in ('configuration file', 'command line') then 'server'
       when source in ('global', 'user', 'database user') then 'login' end
-    from pg_show_all_settings() where name = 'default_transaction_read_only'
+    ${FROM_READ_ONLY_SETTING}
   ) end`;
 /** Whether it is set for the database, and not overridden. A session keeps that setting as of its login, so the catalog is read. */
 const DATABASE_REFUSES = `case when not standby and exists (
     select from pg_db_role_setting, pg_database where datname = current_database()
     and setdatabase = oid and setrole = 0 and setconfig::text ~* 'default_transaction_read_only=(on|[ty1])') then (
     select source in ('configuration file', 'default', 'database')
-    from pg_show_all_settings() where name = 'default_transaction_read_only'
+    ${FROM_READ_ONLY_SETTING}
   ) end`;
 /**
  * A FROM clause for the WAL receiver's row. It avoids the view `pg_stat_wal_receiver`, whose privileges are separate

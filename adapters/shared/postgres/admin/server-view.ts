@@ -7,7 +7,7 @@
 import { FENCED, type ServerView } from "../../../../src/model/server-view.ts";
 import { firstRow, type RunQuery, unlessRefused } from "./internal-query.ts";
 import type { Conninfo } from "../config/conninfo.ts";
-import { NEWEST_FILE, PRIMARY_TIMELINE } from "./inspect-role.ts";
+import { FROM_READ_ONLY_SETTING, NEWEST_FILE, PRIMARY_TIMELINE } from "./inspect-role.ts";
 import { readPrimaryConninfo } from "./privileges.ts";
 import { foldName, readQuorum } from "./standby-names.ts";
 import { followerName, upstreamOf } from "../config/primary-conninfo.ts";
@@ -47,7 +47,7 @@ const STATE_QUERY = `select json_build_object(
     'cluster', current_setting('cluster_name'),
     'quorum', current_setting('synchronous_standby_names'),
     'readOnly', (select json_build_array(setting, source)
-      from pg_show_all_settings() where name = 'default_transaction_read_only'),
+      ${FROM_READ_ONLY_SETTING}),
     'tells', pg_has_role('pg_read_all_stats', 'usage'),
     'sessions', (
       select json_build_object(
