@@ -23,7 +23,15 @@ interface Callbacks {
 /** Tags that share a connection have the same callbacks, which are called once. */
 const withOnclose = new WeakSet<Pipeline>();
 const withOnnotify = new WeakSet<ReservedConnection>();
+const ids = new WeakMap<Pipeline, number>();
 let lastId = 0;
+
+/** The number of a connection in this process, and its server. */
+export function placeOf(pipeline: Pipeline): { connection: number; host: string; port: number } {
+  if (!ids.has(pipeline)) ids.set(pipeline, ++lastId);
+  const { host, port } = pipeline.parts.target.address;
+  return { connection: ids.get(pipeline) as number, host, port };
+}
 
 /** A connection refers to it, so it must not refer to its tag: that could never be collected. */
 export class Connections implements ConnectionListener {
@@ -45,7 +53,7 @@ export class Connections implements ConnectionListener {
     for (const [name, value] of status.reports) this.#noteReport(name, value);
     if (!onclose || withOnclose.has(pipeline)) return;
     withOnclose.add(pipeline);
-    const id = ++lastId;
+    const { connection: id } = placeOf(pipeline);
     socket.on("close", () => {
       const { code, message } = pipeline.endedBy ?? {};
       quietly(() => onclose(id, Object.assign(new Error(message), { code })));

@@ -1,5 +1,6 @@
 /** What `holdfast/compat/postgres` tells of statements and connections, beside what postgres.js does. */
 
+import { tracingChannel } from "node:diagnostics_channel";
 import { inspect } from "node:util";
 import version3 from "postgres";
 import version4 from "postgres-4";
@@ -101,6 +102,33 @@ describe.skipIf(whyNoCluster())("descriptions and callbacks", () => {
     await sql`select pg_terminate_backend(${first})`;
     await until(() => state.pid !== first, { what: "it listens again" });
     expect(errors).toMatchObject([{ code: "57P01" }]);
+  });
+
+  test("the tracing channels get what version 4 publishes on them", async () => {
+    const seen: unknown[][] = [];
+    for (const name of ["postgres:query", "postgres:transaction"]) {
+      const note = (event: string) => (message: object) => {
+        const { query, mode, database, command, count, outcome, error } = message as Record<
+          string,
+          never
+        >;
+        if (/^(?:begin|commit|rollback)/.test(query ?? "")) return;
+        const ending = event === "asyncEnd" && [command, count, outcome, Object(error).code];
+        seen.push([name, event, query ?? mode, database, ending]);
+      };
+      const handlers = { start: note("start"), error: note("error"), asyncEnd: note("asyncEnd") };
+      tracingChannel(name).subscribe(handlers as never);
+      onTestFinished(() => void tracingChannel(name).unsubscribe(handlers as never));
+    }
+    async function messagesOf(sql: Sql): Promise<unknown[]> {
+      await sql.begin("read only", (tx) => tx`select ${1}::int`);
+      await failureOf(sql.begin((tx) => tx`select 1 / 0`));
+      await sql.end();
+      return seen.splice(0);
+    }
+    const own = await messagesOf(open());
+    expect(own).toHaveLength(10);
+    expect(own).toEqual(await messagesOf(version4(server.url) as never));
   });
 
   test("await using ends the tag", async () => {

@@ -7,6 +7,7 @@
 import { type Readable, Writable } from "node:stream";
 import { findHoldfastError } from "../../../../../mod.ts";
 import type { Handle } from "../../../../../src/lazy-sql.ts";
+import { quietly } from "../../../../../src/model/quietly.ts";
 import { StatementWatcher } from "../../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { CANCEL_LIMIT_MS } from "../../../../shared/postgres/protocol/cancel-request.ts";
 import { typeHint, unwrapped } from "../../../../shared/postgres/types/typed-value.ts";
@@ -17,6 +18,9 @@ import { addAddress, refusal, toPostgresError } from "../errors.ts";
 import { StatementValues } from "../values/parameters.ts";
 import type { Place } from "../place.ts";
 import { DESCRIBING, type Mode, send } from "./send.ts";
+import { placeOf } from "../connections.ts";
+import { type Trace, traceOf } from "../tracing.ts";
+import { Result } from "./results.ts";
 import { secondsToMs } from "../options/server.ts";
 
 export interface Rendered {
@@ -53,6 +57,7 @@ export class Execution implements Running {
   onEnd: (() => void) | undefined;
   readonly #place: Place;
   readonly #task: Task;
+  readonly #trace: Trace | undefined;
   #reject: (error: unknown) => void = () => {};
   #statement: Rendered | undefined;
   #parameters: StatementValues | undefined;
@@ -67,14 +72,17 @@ export class Execution implements Running {
     this.#place = place;
     this.#task = task;
     this.watcher = new StatementWatcher(place.connections);
+    this.#trace = traceOf("query", task.config);
     this.result = new Promise((resolve, reject) => {
       this.#reject = reject;
       place.sharing?.running.add(this);
       this.#startTimer();
       try {
-        this.#send(resolve, caller).then((outcome) => {
-          this.#end();
-          resolve(this.outcome = outcome);
+        const sent = this.#trace?.start(this.#tracedFields(), () => this.#send(resolve, caller)) ??
+          this.#send(resolve, caller);
+        sent.then((outcome) => {
+          this.#end({ result: this.outcome = outcome });
+          resolve(outcome);
         }, (error: unknown) => this.#fail(error));
       } catch (error) {
         this.#fail(error);
@@ -174,17 +182,29 @@ export class Execution implements Running {
     }
   }
 
-  #end(): void {
+  #tracedFields(): Record<string, unknown> {
+    const { text = null, params } = quietly(this.#task.read) ?? {};
+    const parameters = this.#task.config.options.debug ? params?.map(unwrapped) : undefined;
+    return { query: text, parameters, command: null, count: null, queued: performance.now() };
+  }
+
+  #end(ending: { readonly result: unknown } | { readonly error: unknown }): void {
+    if (this.hasEnded) return;
     this.hasEnded = true;
     clearTimeout(this.#timer);
     this.#place.sharing?.running.delete(this);
     this.onEnd?.();
+    if (!this.#trace) return;
+    const { pipeline, statement } = this.watcher;
+    const { command = null, count = null } = this.outcome instanceof Result ? this.outcome : {};
+    const sent = pipeline && { ...placeOf(pipeline), statement: statement?.name ?? "" };
+    this.#trace.finish({ ...sent, command, count, complete: performance.now(), ...ending });
   }
 
   #fail(thrown: unknown): void {
     if (this.hasEnded) return;
-    this.#end();
     const error = this.#toDriverError(thrown);
+    this.#end({ error });
     this.#place.onError?.(error);
     if (this.#stream) this.#stream.destroy(error as Error);
     else this.#reject(error);

@@ -15,6 +15,7 @@ import { timeoutOf } from "../../statements.ts";
 import { addAddress, toStatementError } from "../errors.ts";
 import type { Instance } from "../instance.ts";
 import { whenLost } from "../one-session/one-connection.ts";
+import { traceOf } from "../tracing.ts";
 import { Pinned } from "./pinned.ts";
 import { modeOf, type Outcome, type Run, Scopes, type Work, workOf } from "./scopes.ts";
 import { withdrawable } from "../statements/cancellation.ts";
@@ -24,27 +25,48 @@ const USUAL_MODE =
   /^(?:isolation level (serializable|repeatable read|read committed))? ?(read only)?$/;
 
 export function begin(instance: Instance, first: string | Work, second?: Work): Promise<unknown> {
-  return withdrawable(instance.stats, async (onConnection) => {
-    const work = workOf(first, second), mode = modeOf(first);
-    const pinned = new Pinned(instance), scopes = new Scopes(pinned, mode);
-    try {
-      return await scopes.outermost(work, (run) => {
-        const start: Run = async (on) => {
-          onConnection();
-          return await run(on);
-        };
-        return instance.hasOwnTransactions && USUAL_MODE.test(mode)
-          ? instance.withSession((session) => inTransaction(session, pinned, mode, start))
-          : instance.withConnection((on) => onReserved(on, pinned, mode, start));
+  const pinned = new Pinned(instance), scopes = new Scopes(pinned, modeOf(first));
+  return withdrawable(instance.stats, (onConnection) => {
+    const run = async () => await runScopes(instance, scopes, workOf(first, second), onConnection);
+    const trace = traceOf("transaction", instance.config);
+    if (!trace) return run();
+    return trace.start({ mode: typeof first === "string" ? first : "" }, run).then((result) => {
+      trace.finish({ outcome: scopes.outcome, result });
+      return result;
+    }, (error: unknown) => {
+      trace.finish({
+        outcome: findHoldfastError(error)?.executed === "unknown" ? null : "rollback",
+        error,
       });
-    } catch (thrown) {
-      const error = toStatementError(thrown, instance.config.limit.timeoutMs);
-      addAddress(error, instance.config.options);
-      const own = pinned.mayHaveCommitted ? findHoldfastError(error) : undefined;
-      if (own?.executed === "no") Object.assign(own, { executed: "unknown" });
       throw error;
-    }
+    });
   });
+}
+
+async function runScopes(
+  instance: Instance,
+  scopes: Scopes,
+  work: Work,
+  onConnection: () => void,
+): Promise<unknown> {
+  const { pinned, mode } = scopes;
+  try {
+    return await scopes.outermost(work, (run) => {
+      const start: Run = async (on) => {
+        onConnection();
+        return await run(on);
+      };
+      return instance.hasOwnTransactions && USUAL_MODE.test(mode)
+        ? instance.withSession((session) => inTransaction(session, pinned, mode, start))
+        : instance.withConnection((on) => onReserved(on, pinned, mode, start));
+    });
+  } catch (thrown) {
+    const error = toStatementError(thrown, instance.config.limit.timeoutMs);
+    addAddress(error, instance.config.options);
+    const own = pinned.mayHaveCommitted ? findHoldfastError(error) : undefined;
+    if (own?.executed === "no") Object.assign(own, { executed: "unknown" });
+    throw error;
+  }
 }
 
 function inTransaction(session: Session, pinned: Pinned, mode: string, run: Run): Promise<Outcome> {

@@ -55,8 +55,8 @@ export function modeOf(first: unknown): string {
 }
 
 export class Scopes {
-  readonly #pinned: Pinned;
-  readonly #mode: string;
+  readonly pinned: Pinned;
+  readonly mode: string;
   readonly #outermost = scopeIn(undefined, false);
   readonly #openSavepoints = new Set<Scope>();
   #count = 0;
@@ -64,8 +64,14 @@ export class Scopes {
   #preparedAs: string | undefined;
 
   constructor(pinned: Pinned, mode: string) {
-    this.#pinned = pinned;
-    this.#mode = mode;
+    this.pinned = pinned;
+    this.mode = mode;
+  }
+
+  /** How it has ended, if without an error. */
+  get outcome(): "commit" | "rollback" | "prepare" {
+    if (this.#outermost.state === "rolled back") return "rollback";
+    return this.#preparedAs === undefined ? "commit" : "prepare";
   }
 
   /** @param enclose begins the transaction, and ends it by the outcome of `run` */
@@ -102,7 +108,7 @@ export class Scopes {
   }
 
   async #run(on: Holder, work: Work, scope: Scope): Promise<Outcome> {
-    const { errors } = scope, pinned = this.#pinned, sql = this.#tagOn(on, scope);
+    const { errors } = scope, pinned = this.pinned, sql = this.#tagOn(on, scope);
     try {
       const value = await resultOfWork(work(sql), on);
       const { running } = pinned.sharing;
@@ -130,12 +136,12 @@ export class Scopes {
   }
 
   get #isCopying(): boolean {
-    const { stream } = this.#pinned.sharing;
+    const { stream } = this.pinned.sharing;
     return stream instanceof Writable && stream.writable;
   }
 
   #abortCopy(): void {
-    const { stream } = this.#pinned.sharing;
+    const { stream } = this.pinned.sharing;
     if (!(stream instanceof Writable && stream.writableEnded)) stream?.destroy();
   }
 
@@ -146,7 +152,7 @@ export class Scopes {
   }
 
   #tagOn(on: Holder, scope: Scope): ISql {
-    const inside = this.#pinned.placeOn(on);
+    const inside = this.pinned.placeOn(on);
     const place: Place = {
       ...inside,
       run: (sent, work) => this.#refusal(scope) ?? inside.run(sent, work),
@@ -159,7 +165,7 @@ export class Scopes {
       return this.#savepoint(on, work, scopeIn(scope, false));
     };
     const begin = async (first: unknown, second?: unknown): Promise<unknown> => {
-      if (![this.#mode, ""].includes(modeOf(first))) {
+      if (![this.mode, ""].includes(modeOf(first))) {
         throw refusal(
           NESTED,
           "A nested transaction is a savepoint, which cannot have another mode",
@@ -171,7 +177,7 @@ export class Scopes {
       if (scope.isNested) throw refusal(NESTED, "Only the outermost transaction can be prepared");
       return this.#preparedAs = String(name);
     };
-    const rollback = () => scope.rollBack(), { cancel } = this.#pinned;
+    const rollback = () => scope.rollBack(), { cancel } = this.pinned;
     const members = { savepoint, begin, prepare, rollback, cancel, batch: batchOn(place) };
     return Object.assign(tagOf(place), members);
   }
@@ -183,12 +189,12 @@ export class Scopes {
       const message = "The statement was not sent, because sql.rollback() has been called";
       return Promise.reject(refusal("TRANSACTION_ROLLED_BACK", message));
     }
-    const isOver = this.#outermost.state === "ended" && !this.#pinned.loss;
+    const isOver = this.#outermost.state === "ended" && !this.pinned.loss;
     return isOver ? Promise.reject(hasEnded()) : undefined;
   }
 
   #savepoint(holder: Holder, work: Work, scope: Scope): Promise<unknown> {
-    const pinned = this.#pinned;
+    const pinned = this.pinned;
     const enclose = (run: Run) =>
       pinned.inTurn(holder, (on) => {
         if (!("savepoint" in on)) return this.#onReserved(on, run, scope);
@@ -199,7 +205,7 @@ export class Scopes {
   }
 
   async #onReserved(on: ReservedConnection, run: Run, scope: Scope): Promise<Outcome> {
-    const name = `s${this.#count++}`, { limit } = this.#pinned.config;
+    const name = `s${this.#count++}`, { limit } = this.pinned.config;
     for (const other of this.#openSavepoints) {
       if (!isAround(other, scope)) other.overlaps = scope.overlaps = true;
     }
@@ -207,13 +213,13 @@ export class Scopes {
     try {
       await on.query(`savepoint ${name}`, [], limit);
       const outcome = await run(on);
-      if (this.#pinned.loss) throw this.#pinned.loss;
+      if (this.pinned.loss) throw this.pinned.loss;
       return outcome;
     } catch (error) {
       const { errors, state } = this.#outermost;
       if (scope.overlaps) errors.push(new UsageError(OVERLAP, { cause: error }));
       // After the transaction's end, the connection may be another's.
-      if (state !== "open" || this.#pinned.loss) throw error;
+      if (state !== "open" || this.pinned.loss) throw error;
       await on.query(`rollback to ${name}`, [], limit).catch((failure: unknown) =>
         errors.push(failure)
       );

@@ -21,11 +21,7 @@ export type LargeObject = Row;
 /** For the option `socket`. No value has this type. */
 export type SocketLike = Row;
 /** For the diagnostics channels of postgres.js 4. No value has this type. */
-export type QueryTrace = Row;
-/** For the diagnostics channels of postgres.js 4. No value has this type. */
 export type ConnectTrace = Row;
-/** For the diagnostics channels of postgres.js 4. No value has this type. */
-export type TransactionTrace = Row;
 /** For the diagnostics channels of postgres.js 4. No value has this type. */
 export type PoolEvent = Row;
 /** For the diagnostics channels of postgres.js 4. No value has this type. */

@@ -73,3 +73,8 @@ export type ValueLists<T extends readonly any[]> = T[number][keyof T[number]][][
 export type ValuesRowList<T extends readonly any[] = Row[]> = RowList<ValueLists<T>>;
 /** The result of `raw()`. */
 export type RawRowList<_T extends readonly any[] = Row[]> = RowList<any[][]>;
+
+/** A message of the tracing channel `postgres:query`. */
+export type QueryTrace = Row;
+/** A message of the tracing channel `postgres:transaction`. */
+export type TransactionTrace = Row;
