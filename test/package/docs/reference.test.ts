@@ -78,7 +78,7 @@ async function symbolsOf(file: string): Promise<DocSymbol[]> {
 
 function isPublic({ name, jsDoc, isOverride }: DocMember): boolean {
   if (isOverride && name === "name") return false;
-  return !/^[#[]/.test(name) && !jsDoc?.tags?.some(({ kind }) => kind === "internal");
+  return !/^[#[~]/.test(name) && !jsDoc?.tags?.some(({ kind }) => kind === "internal");
 }
 
 test.each(Object.entries(entries()))(
