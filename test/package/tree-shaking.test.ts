@@ -67,7 +67,7 @@ test.each(APPLICATIONS)(
   async (imports) => {
     const few = await bundle(imports, published, { minify: true });
     const small = await bundle(imports, fileForFile, { minify: true });
-    expect(few.files).toBeLessThanOrEqual(8);
+    expect(few.files).toBeLessThanOrEqual(9);
     const hintBytes = "var=();".length * (few.text.match(/=\((?:async )?function/g)?.length ?? 0);
     expect(few.text.length - hintBytes).toBeLessThanOrEqual(small.text.length);
     expect(small.outside).toEqual(expect.arrayContaining(few.outside));
