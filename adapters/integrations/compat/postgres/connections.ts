@@ -16,7 +16,7 @@ import type { Config } from "./options/config.ts";
 
 interface Callbacks {
   readonly onparameter?: (name: string, value: string) => void;
-  readonly onnotify?: (channel: string, payload: string) => void;
+  readonly onnotify?: (channel: string, payload: string, pid: number) => void;
   readonly onclose?: (id: number, error?: Error) => void;
 }
 
@@ -73,7 +73,10 @@ export class Connections implements ConnectionListener {
     const { onnotify } = this.#callbacks;
     if (!onnotify || withOnnotify.has(connection)) return;
     withOnnotify.add(connection);
-    connection.on("notification", ({ channel, payload }) => onnotify(channel, payload));
+    connection.on(
+      "notification",
+      ({ channel, payload, processId }) => onnotify(channel, payload, processId),
+    );
   }
 
   readonly #noteReport = (name: string, value: string): void => {

@@ -99,7 +99,9 @@ export class Instance implements Place {
       return this.withConnection((on) => new Pinned(this).placeOn(on).atomically(start));
     }
     // The result is in an object, because holdfast would await a list again, by its own rules.
-    const work = async (tx: Transaction) => ({ value: await start(new Pinned(this).placeOn(tx)) });
+    const work = async (tx: Transaction) => ({
+      value: await start(new Pinned(this).batchPlaceOn(tx)),
+    });
     return this.withSession(
       async (session) => (await session.transaction(work, { timeoutMs: timeoutOf(session) })).value,
       caller as Session | undefined,

@@ -31,6 +31,17 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
       expect(await stored()).toEqual([]);
     });
 
+    test("the signal of one statement cancels its batch, and leaves no listener", async () => {
+      const sql = await openOn(way), controller = new AbortController(), { signal } = controller;
+      const quick = sql`select 1`.signal(signal);
+      await Promise.all([sql.batch([quick]), quick]);
+      expect(getEventListeners(signal, "abort")).toEqual([]);
+      void waitsFor("PgSleep").then(() => controller.abort());
+      const parts = [sql`insert into notes values (1)`, sql`select pg_sleep(60)`.signal(signal)];
+      expect(await failureOf(sql.batch(parts))).toMatchObject({ code: "57014", index: 1 });
+      expect(await stored()).toEqual([]);
+    });
+
     test("a transaction goes on after a savepoint whose statement a signal has cancelled", async () => {
       const sql = await openOn(way), controller = new AbortController();
       void waitsFor("PgSleep").then(() => controller.abort());

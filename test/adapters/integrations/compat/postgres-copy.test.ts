@@ -58,6 +58,35 @@ describe.skipIf(whyNoCluster())("a COPY as a stream", () => {
       expect([seen, await stored()]).toEqual([{ n: 1 }, [1, 2]]);
     });
 
+    test("rollback() after one that was given up ends the transaction", async () => {
+      const sql = await openOn(way);
+      await sql.begin(async (tx) => {
+        await tx`insert into notes values (1)`;
+        for await (const row of await manyRows(tx)) if (row) break;
+        await tx.rollback();
+      });
+      await sql.begin(async (tx) => {
+        (await upload(tx)).destroy();
+        await tx.rollback();
+      });
+      await sql`insert into notes values (2)`;
+      expect(await stored()).toEqual([2]);
+    });
+
+    test("may stand among other statements, which are stored with it or not at all", async () => {
+      const sql = await openOn(way);
+      const replace = async (data: string) =>
+        await pipeline(
+          Readable.from([data]),
+          await sql`delete from notes where id > 0; copy notes from stdin; select 1`.writable(),
+        );
+      await replace("1\t\n");
+      await replace("\ufeff2\t\n");
+      expect((await failureOf(replace("three\t\n"))).code).toBe("22P02");
+      const rows = await sql`select 1; copy (select id from notes) to stdout`.readable();
+      expect(String(await rows.toArray())).toBe("2\n");
+    });
+
     test("a transaction that leaves one open is rolled back", async () => {
       const sql = await openOn(way);
       const unfinished = sql.begin(async (tx) => {
@@ -107,6 +136,13 @@ describe.skipIf(whyNoCluster())("a COPY as a stream", () => {
       await once(rows.on("data", () => seen.add(tenant.getStore())), "end");
     });
     expect([...seen]).toEqual(["bob"]);
+  });
+
+  test("with max: 1, a read waits for the end of one that was given up", async () => {
+    const sql = open({ max: 1 });
+    await sql`set timezone = 'UTC'`;
+    for await (const row of await manyRows(sql)) if (row) break;
+    expect(await sql`select 1 as n`).toEqual([{ n: 1 }]);
   });
 
   test("with max: 1, a statement beside an open upload is refused", async () => {

@@ -80,7 +80,7 @@ describe.skipIf(whyNoCluster())("descriptions and callbacks", () => {
     const sql = open({ max: 1, onnotify: (...given) => resolve(given) });
     await sql`listen news`;
     await open().notify("news", "hello");
-    expect(await promise).toEqual(["news", "hello"]);
+    expect(await promise).toEqual(["news", "hello", expect.any(Number)]);
   });
 
   test("onclose is called once for each connection, and close() leaves the tag usable", async () => {

@@ -5,7 +5,10 @@ import { migrate as migrate1 } from "drizzle-orm-1/postgres-js/migrator";
 import { drizzle as drizzle0 } from "drizzle-orm/postgres-js";
 import { migrate as migrate0 } from "drizzle-orm/postgres-js/migrator";
 import { beforeEach, describe, expect, test } from "vitest";
-import type { ISql } from "../../../../adapters/integrations/compat/postgres/mod.ts";
+import type {
+  ISql,
+  TransactionSql,
+} from "../../../../adapters/integrations/compat/postgres/mod.ts";
 import { findHoldfastError } from "../../../../mod.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { migrationsOf } from "../drizzle/migrations.ts";
@@ -98,6 +101,39 @@ describe.skipIf(whyNoCluster())("transactions", () => {
       expect(await stored()).toEqual([]);
     });
 
+    test("rollback() after a caught error gives the function's result", async () => {
+      const sql = await openOn(way);
+      const twice = (tx: TransactionSql) =>
+        tx`insert into notes values (1), (1)`.catch(() => tx.rollback().then(() => "duplicate"));
+      expect(await sql.begin(twice)).toBe("duplicate");
+      expect(await sql.begin(async (tx) => [await add(tx, 2), await tx.begin(twice)][1]))
+        .toBe("duplicate");
+      expect(await stored()).toEqual([2]);
+    });
+
+    test("a nested function may roll back the whole transaction", async () => {
+      const sql = await openOn(way);
+      const result = await sql.begin((tx) =>
+        tx.begin((inner) => add(inner, 1).then(() => tx.rollback()).then(() => "undone"))
+      );
+      expect([result, await stored()]).toEqual(["undone", []]);
+    });
+
+    test("a reservation's open transaction ends with it, and takes no later write along", async () => {
+      const sql = await openOn(way);
+      {
+        using disposed = await sql.reserve();
+        await disposed`select 1`;
+        await disposed`begin`;
+      }
+      await add(sql, 1);
+      const released = await sql.reserve();
+      await Promise.all([released`begin`, add(released, 2)]);
+      released.release();
+      await add(sql, 3);
+      expect(await stored()).toEqual([1, 3]);
+    });
+
     test("prepare() leaves the commit to a later statement", async () => {
       const sql = await openOn(way);
       await sql.begin((tx) => [add(tx, 1), tx.prepare("it's")]);
@@ -123,6 +159,27 @@ describe.skipIf(whyNoCluster())("transactions", () => {
       expect(await failureOf(sql.batch([add(sql, 5), add(sql, undefined as never)])))
         .toMatchObject({ code: "UNDEFINED_VALUE", index: 1 });
       expect(await stored()).toEqual([1]);
+    });
+
+    test("a batch with a commit, a COPY or a cancelled statement stores nothing", async () => {
+      const sql = await openOn(way);
+      using one = await sql.reserve();
+      const parts = {
+        BATCH_UNSUPPORTED: [() => one`commit`, () => one`copy notes to stdout`],
+        57014: [() => add(one, 2).signal(AbortSignal.abort())],
+      };
+      for (const [code, makers] of Object.entries(parts)) {
+        for (const part of makers) {
+          expect(await failureOf(one.batch([add(one, 1), part()]))).toMatchObject({ code });
+          await one`begin`;
+          await failureOf(one.batch([add(one, 1), part()]));
+          await failureOf(one`commit`);
+        }
+      }
+      one.release();
+      expect(await failureOf(sql.batch([add(sql, 1), sql`commit`, sql`select 1 / 0`])))
+        .toMatchObject({ code: "BATCH_UNSUPPORTED", index: 1 });
+      expect(await stored()).toEqual([]);
     });
 
     test("a batch joins an open transaction, and no statement beside it joins the batch's own", async () => {
@@ -177,6 +234,16 @@ describe.skipIf(whyNoCluster())("transactions", () => {
       expect(await sql`table notes`).toEqual([]);
     },
   );
+
+  test("with max: 1, a transaction goes on where each statement has its own reservation, as under Kysely", async () => {
+    const sql = open({ max: 1 });
+    for (const text of ["begin", "insert into notes values (1)", "select 1; select 2", "commit"]) {
+      const one = await sql.reserve();
+      await one.unsafe(text);
+      one.release();
+      expect(await stored()).toEqual(text === "commit" ? [1] : []);
+    }
+  });
 
   test("with max: 1, a lost connection ends a transaction or reservation that still waits", async () => {
     const sql = open({ max: 1, ...server.named() });

@@ -99,7 +99,8 @@ export class OneConnection {
     const needsSession = loss !== undefined || classification.leavesState ||
       classification.statements > 1 ||
       controlsTransaction(plan);
-    return this.#inTurn(isPureRead(classification) && !needsSession, () => {
+    const isRead = isPureRead(classification) && classification.queryType !== "copy";
+    return this.#inTurn(isRead && !needsSession, () => {
       // The last insert may have been another tag's, or have run on another connection.
       if (
         !this.#connection && plan.session?.some(({ reads }) => reads !== undefined) &&

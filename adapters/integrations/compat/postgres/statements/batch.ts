@@ -7,7 +7,7 @@
 import { EMPTY } from "../../../../../src/statement/tag/compose.ts";
 import { fragment } from "../../../../../src/statement/tag/fragment.ts";
 import { cancelled } from "./cancellation.ts";
-import { refusal, toStatementError } from "../errors.ts";
+import { PostgresError, refusal, toStatementError } from "../errors.ts";
 import type { Execution, Running } from "./execution.ts";
 import { type Call, Pending } from "./pending.ts";
 import type { Place } from "../place.ts";
@@ -58,7 +58,16 @@ class Batch extends Pending {
       const isOwn = !(error instanceof Error) || Reflect.get(error, "index") === at;
       throw isOwn ? error : Object.assign(Object.create(error) as Error, { skipped: true });
     });
-    return { result, hasEnded: false, onEnd: undefined, cancel: () => this.cancel() };
+    const running: Running & { hasEnded: boolean } = {
+      result: result.finally(() => {
+        running.hasEnded = true;
+        running.onEnd?.();
+      }),
+      hasEnded: false,
+      onEnd: undefined,
+      cancel: () => this.cancel(),
+    };
+    return running;
   }
 }
 
@@ -100,6 +109,8 @@ class BatchExecution implements Running {
     for (const outcome of await Promise.allSettled(this.#executions.map((one) => one.result))) {
       if (outcome.status === "rejected") {
         const error: unknown = outcome.reason;
+        // The others have run, so an open transaction must not commit. The server sees to that after its own errors.
+        if (!(error instanceof PostgresError)) place.onRefused?.(error);
         throw error instanceof Error ? Object.assign(error, { index: results.length }) : error;
       }
       results.push(outcome.value);

@@ -8,6 +8,8 @@ import { Buffer } from "node:buffer";
 import { Readable, Writable } from "node:stream";
 import type { Result } from "../../../../../mod.ts";
 import type { Sink, StatementHook } from "../../../../../src/model/transfer.ts";
+import { copyDirections } from "../../../../../src/statement/intent/copy.ts";
+import { statementTexts } from "../../../../../src/statement/statements.ts";
 import type { Plan } from "../../../../../src/statement/statement-cache.ts";
 import type { Activity } from "../../../../../src/streaming/activity.ts";
 import { BufferedIterator } from "../../../../../src/streaming/buffered-iterator.ts";
@@ -19,7 +21,7 @@ import * as MESSAGE from "../../../../shared/postgres/protocol/message-types.ts"
 import { HEAD_BYTES, withoutMark } from "../../../copy/byte-order-mark.ts";
 import { CopyIn, HEADER_BYTES } from "../../../copy/copy-in.ts";
 import { runCopy } from "../../../copy/run-copy.ts";
-import { formatOf } from "../../../copy/statement.ts";
+import { type Direction, directionOf, formatOf } from "../../../copy/statement.ts";
 import { timeoutOf } from "../../statements.ts";
 import type { Runner } from "../place.ts";
 
@@ -30,12 +32,41 @@ export interface CopyRequest {
   readonly onStream: (stream: Readable | Writable) => void;
 }
 
+/** A COPY from or to the client, and the statements of its script. */
+export interface Copy {
+  readonly direction: Direction;
+  readonly text: string;
+  readonly before: readonly string[];
+  readonly after: readonly string[];
+}
+
+/** `undefined`: the text has no such COPY, or has several, or begins or ends a transaction. */
+export function copyOf(plan: Plan): Copy | undefined {
+  const { text, classification, control } = plan, direction = directionOf(plan);
+  if (direction) return { direction, text, before: [], after: [] };
+  if (classification.statements < 2 || control?.movesBoundary || !/stdin|stdout/i.test(text)) {
+    return undefined;
+  }
+  const texts = statementTexts(text, "postgres");
+  const copies = texts.flatMap((one, at): Copy[] => {
+    const [found] = copyDirections(one);
+    if (found !== "from stdin" && found !== "to stdout") return [];
+    return [{
+      direction: found,
+      text: one,
+      before: texts.slice(0, at),
+      after: texts.slice(at + 1),
+    }];
+  });
+  return copies.length === 1 ? copies[0] : undefined;
+}
+
 /** The first row of each `.readable()`. A U+FEFF at its start is a part of a value. */
 const firstRows = new WeakSet<Uint8Array>();
 
 /** As in postgres.js, each chunk is one row. Settles when the connection is free again. */
-export async function copyOut(on: Runner, request: CopyRequest): Promise<void> {
-  const { activity, start } = transferOn(on, request);
+export async function copyOut(on: Runner, request: CopyRequest, statement: Copy): Promise<void> {
+  const { activity, start } = transferOn(on, request, statement);
   const reads = new BufferedIterator<Buffer[]>(activity, (sink) => start(() => new Rows(sink)));
   let resume = (): void => {};
   const stream = new Readable({
@@ -58,8 +89,8 @@ export async function copyOut(on: Runner, request: CopyRequest): Promise<void> {
 }
 
 /** Nothing is stored unless the stream finishes. Settles when the connection is free again. */
-export async function copyIn(on: Runner, request: CopyRequest): Promise<void> {
-  const { activity, start } = transferOn(on, request);
+export async function copyIn(on: Runner, request: CopyRequest, statement: Copy): Promise<void> {
+  const { activity, start } = transferOn(on, request, statement);
   const ready = Promise.withResolvers<CopyIn>();
   activity.start();
   const ended = start(() => {
@@ -67,7 +98,7 @@ export async function copyIn(on: Runner, request: CopyRequest): Promise<void> {
     return handler;
   });
   ended.catch(ready.reject);
-  const copy = await ready.promise, format = formatOf(request.plan.text);
+  const copy = await ready.promise, format = formatOf(statement.text);
   /** The first bytes, until they show whether they begin with a byte order mark. */
   let head: Uint8Array | undefined = new Uint8Array();
   function checked(chunk: Uint8Array, isLast: boolean): Uint8Array {
@@ -111,7 +142,7 @@ export async function copyIn(on: Runner, request: CopyRequest): Promise<void> {
 }
 
 /** `start` resolves to `undefined` if the activity was stopped. It makes a handler for each attempt. */
-function transferOn(on: Runner, { plan, watcher }: CopyRequest): {
+function transferOn(on: Runner, { plan, watcher }: CopyRequest, { text, before, after }: Copy): {
   readonly activity: Activity;
   readonly start: (handlerOf: () => CopyHandler) => Promise<Result | undefined>;
 } {
@@ -123,9 +154,13 @@ function transferOn(on: Runner, { plan, watcher }: CopyRequest): {
       plan,
       options,
       activity,
-      work: (run) => {
+      work: async (run) => {
+        const statement = { params: [], options: { watcher } };
+        for (const one of before) await run({ ...statement, text: one });
         const transfer = { kind: "copy", handler: handlerOf(), progress: activity } as const;
-        return run({ text: plan.text, params: [], transfer, options: { watcher } });
+        const result = await run({ ...statement, text, transfer });
+        for (const one of after) await run({ ...statement, text: one });
+        return result;
       },
     });
   return { activity, start };

@@ -105,10 +105,15 @@ export abstract class Pending {
   }
 
   #run(read: Call["read"], caller?: Handle): Promise<unknown> {
-    const signal = this.#signal, isCancelled = this.#isCancelled || signal?.aborted === true;
-    const running = this.#running = this.begin({ read, caller, isCancelled });
+    return this.cancellable((isCancelled) => this.begin({ read, caller, isCancelled })).result;
+  }
+
+  /** `cancel()` and the signal act on what `start` returns. */
+  protected cancellable<R extends Running>(start: (isCancelled: boolean) => R): R {
+    const signal = this.#signal;
+    const running = this.#running = start(this.#isCancelled || signal?.aborted === true);
     if (signal) this.#listen(running, signal);
-    return running.result;
+    return running;
   }
 
   #listen(running: Running, signal: AbortSignal): void {

@@ -68,8 +68,10 @@ export class Query extends Pending {
     fromBatch: () => Running,
   ): (place: Place, call: Call) => Execution {
     query.#fromBatch = fromBatch;
-    return (place, { caller, isCancelled }) =>
-      query.#execute(place, { caller, isCancelled, read: () => readFor(caller, query.fragment) });
+    return (place, { caller }) =>
+      query.cancellable((isCancelled) =>
+        query.#execute(place, { caller, isCancelled, read: () => readFor(caller, query.fragment) })
+      );
   }
 
   /** Its text in another statement. */

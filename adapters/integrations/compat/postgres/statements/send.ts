@@ -11,12 +11,11 @@ import { isPureRead } from "../../../../../src/statement/classify.ts";
 import { statementTexts } from "../../../../../src/statement/statements.ts";
 import { stream } from "../../../../../src/streaming/stream.ts";
 import type { StatementWatcher } from "../../../../connectors/postgres/connection/statements/statement-watcher.ts";
-import { directionOf } from "../../../copy/statement.ts";
 import { refuseScript, timeoutOf } from "../../statements.ts";
 import { cancelled } from "./cancellation.ts";
 import type { Config } from "../options/config.ts";
 import { replacesParsers, rowCorrection } from "../values/converters.ts";
-import { copyIn, copyOut, type CopyRequest } from "./copy-streams.ts";
+import { copyIn, copyOf, copyOut, type CopyRequest } from "./copy-streams.ts";
 import type { StatementValues } from "../values/parameters.ts";
 import type { Runner } from "../place.ts";
 import {
@@ -64,8 +63,8 @@ export async function send(on: Runner, request: Request): Promise<unknown> {
   if (watcher.onlyDescribes) return await describe(on, request);
   const isScript = plan.classification.statements > 1;
   if (!isSimple || values.length > 0) refuseScript(plan);
-  const direction = values.length === 0 ? directionOf(plan) : undefined;
-  if (direction) return await (direction === "to stdout" ? copyOut : copyIn)(on, request);
+  const copy = values.length === 0 ? copyOf(plan) : undefined;
+  if (copy) return await (copy.direction === "to stdout" ? copyOut : copyIn)(on, request, copy);
   // A stream that is left early is rolled back. In postgres.js a write has run before its first row, and stays.
   if (cursor && isPureRead(plan.classification) && plan.classification.statements === 1) {
     return await streamTo(on, request, cursor);

@@ -15,11 +15,11 @@ import {
 } from "../../../../../mod.ts";
 import { handOver } from "../../../../../src/hand-over.ts";
 import { type Plan, planFor } from "../../../../../src/statement/statement-cache.ts";
-import { directionOf } from "../../../copy/statement.ts";
 import { timeoutOf } from "../../statements.ts";
 import { refusal, toPostgresError } from "../errors.ts";
 import { isLost } from "../one-session/one-connection.ts";
 import type { Holder, Place, Sharing, Work } from "../place.ts";
+import { copyOf } from "../statements/copy-streams.ts";
 import type { Statement } from "../one-session/session-changes.ts";
 
 /** The tag that a transaction or a reserved connection was made by. */
@@ -35,6 +35,8 @@ export class Pinned {
   handedOver: ReservedConnection | undefined;
   /** Whether a statement has asked for a commit. */
   mayHaveCommitted = false;
+  /** How many statements it was given. */
+  sent = 0;
   /** The open savepoints of holdfast's transaction. */
   savepoints = 0;
   /** The session of holdfast's transaction. */
@@ -57,6 +59,18 @@ export class Pinned {
     return this.#held !== undefined;
   }
 
+  /** The place of a batch's statements. One that ends the transaction would store a part of the batch. */
+  batchPlaceOn(holder: Holder): Place {
+    const place = this.placeOn(holder), { plans } = holder["~statementOwner"].client;
+    const run: Place["run"] = (sent, work) => {
+      const plan = planFor(plans, sent.text, "postgres");
+      if (!plan.control?.movesBoundary && !copyOf(plan)) return place.run(sent, work);
+      const message = "A batch is a transaction, and cannot have begin, commit, rollback or a COPY";
+      return Promise.reject(refusal("BATCH_UNSUPPORTED", message));
+    };
+    return { ...place, run };
+  }
+
   placeOn(holder: Holder): Place {
     const parent = this.#parent, { config, connections } = parent, { sharing } = this;
     const { client: { plans }, onRefused } = holder["~statementOwner"];
@@ -68,8 +82,9 @@ export class Pinned {
       if (this.loss || this.isReleased) return this.#refuse();
       const plan = planFor(plans, sent.text, "postgres");
       const send = (on: Holder) => parent.runOn(on, { plan, values: sent.values }, work);
+      this.sent++;
       this.mayHaveCommitted ||= commits(plan);
-      if (directionOf(plan)) return this.#hold(holder, send);
+      if (copyOf(plan)) return this.#hold(holder, send);
       if (!plan.control?.movesBoundary || !("savepoint" in holder)) {
         return this.inTurn(holder, send);
       }
@@ -147,14 +162,14 @@ export class Pinned {
         "A statement in a savepoint cannot end the transaction: send it outside",
       );
     }
-    const { session } = this;
-    if (!session) throw new UsageError("A statement in a batch cannot end its transaction");
+    const session = this.session as Session; // only a batch has none
     return this.handedOver = await handOver(transaction, session, timeoutOf(session));
   }
 
   /** Runs the statements in the program's open transaction, or else in one of their own. */
   async #batch<T>(on: Holder, start: (place: Place) => Promise<T>): Promise<T> {
-    const inner = new Pinned(this.#parent), place = inner.placeOn(on);
+    const inner = new Pinned(this.#parent), place = inner.batchPlaceOn(on);
+    this.sent++;
     if ("savepoint" in on) return await start(place);
     return await (await stateOf(on) === "idle"
       ? inner.transaction(on, "begin", () => start(place))
@@ -166,6 +181,12 @@ export class Pinned {
     const { limit } = this.config;
     await (limit.timeoutMs === undefined ? on["~begin"](begin) : on.query(begin, [], limit));
     return await this.endAfter(work(), on);
+  }
+
+  /** After the statements that were asked for. Never rejects: a failure means that the connection is lost. */
+  async rollBackIfOpen(on: ReservedConnection): Promise<void> {
+    if (await stateOf(on) === "idle") return;
+    await on.query("rollback", [], this.config.limit).catch(() => {});
   }
 
   /** Commits if `work` succeeds, and otherwise rolls back. */

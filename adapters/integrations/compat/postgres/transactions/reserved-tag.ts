@@ -45,18 +45,25 @@ function reservedTag(instance: Instance, on: ReservedConnection, released: () =>
     pinned.noteLoss(on, error);
     released();
   });
-  function release(): void {
+  const mayLeaveOpen = !check && on.transactionState === "idle";
+  function release(isDisposed: boolean): void {
     stopWatching();
+    // On the one session, later writes of any caller would join its transaction, and be lost. That of a lone statement
+    // goes on, because Kysely sends its `commit` by another reservation.
+    const rollsBack = mayLeaveOpen && !pinned.isReleased && (isDisposed || pinned.sent > 1);
     pinned.isReleased = true;
-    void pinned.inTurn(on, () => Promise.resolve(released()));
+    void pinned.inTurn(on, async () => {
+      if (rollsBack) await pinned.rollBackIfOpen(on);
+      released();
+    });
     check?.throwIfUnused();
   }
   return Object.assign(tagOf(place), {
     batch: batchOn(place),
     cancel: pinned.cancel,
-    release,
-    [Symbol.dispose]: release,
-    [Symbol.asyncDispose]: () => Promise.resolve().then(release),
+    release: () => release(false),
+    [Symbol.dispose]: () => release(true),
+    [Symbol.asyncDispose]: () => Promise.resolve().then(() => release(true)),
   });
 }
 

@@ -92,7 +92,8 @@ export class Scopes {
           if (scope.state === "ended") return Promise.reject(hasEnded());
           scope.state = "rolled back";
           this.#abortCopy();
-          reject(ASKED_FOR);
+          // The connection takes no `rollback` until that COPY has ended.
+          void this.pinned.inTurn(on, () => Promise.resolve(reject(ASKED_FOR)));
           // The function may call it before `enclose` has returned.
           return rollback ??= Promise.resolve().then(() => ended).then(() => {}, () => {});
         };
@@ -102,8 +103,8 @@ export class Scopes {
     try {
       return (await ended).value;
     } catch (error) {
-      if (error !== ASKED_FOR) throw error;
-      return (await working)?.value;
+      if (!working || error !== ASKED_FOR && !isRolledBack(scope.parent)) throw error;
+      return (await working).value;
     }
   }
 
@@ -122,7 +123,9 @@ export class Scopes {
         );
       }
       if (pinned.isHeld) await pinned.inTurn(on, () => Promise.resolve());
-      if (errors.length > 0) throw errors[0];
+      // A rollback answers the errors before it, and leaves those of the statements that came too late.
+      const failures = isRolledBack(scope) ? errors.filter(cameAfterRollback) : errors;
+      if (failures.length > 0) throw failures[0];
       if (scope === this.#outermost && scope.state === "open") await this.#prepareIfAsked(sql);
       return { value };
     } catch (error) {
@@ -184,10 +187,9 @@ export class Scopes {
 
   /** `undefined`: the scope's tag may still send statements. */
   #refusal(scope: Scope): Promise<never> | undefined {
-    for (let one: Scope | undefined = scope; one; one = one.parent) {
-      if (one.state !== "rolled back") continue;
+    if (isRolledBack(scope)) {
       const message = "The statement was not sent, because sql.rollback() has been called";
-      return Promise.reject(refusal("TRANSACTION_ROLLED_BACK", message));
+      return Promise.reject(refusal(ROLLED_BACK, message));
     }
     const isOver = this.#outermost.state === "ended" && !this.pinned.loss;
     return isOver ? Promise.reject(hasEnded()) : undefined;
@@ -231,6 +233,7 @@ export class Scopes {
 }
 
 const NESTED = "NESTED_TRANSACTION_MODE";
+const ROLLED_BACK = "TRANSACTION_ROLLED_BACK";
 const OVERLAP =
   "The transaction was rolled back: a savepoint failed beside another one, whose changes its rollback would undo too. " +
   "Await each savepoint before the next";
@@ -238,6 +241,15 @@ const OVERLAP =
 function scopeIn(parent: Scope | undefined, isNested: boolean): Scope {
   const rollBack = () => Promise.reject(hasEnded());
   return { parent, errors: [], overlaps: false, isNested, state: "open", rollBack };
+}
+
+/** Whether `sql.rollback()` has ended it, or a scope around it. */
+function isRolledBack(scope: Scope | undefined): boolean {
+  return scope !== undefined && (scope.state === "rolled back" || isRolledBack(scope.parent));
+}
+
+function cameAfterRollback(error: unknown): boolean {
+  return error instanceof Error && Reflect.get(error, "code") === ROLLED_BACK;
 }
 
 function hasEnded(): Error {
