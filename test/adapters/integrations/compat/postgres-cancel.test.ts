@@ -76,7 +76,7 @@ describe.skipIf(whyNoCluster())("cancelling", () => {
     await admin("create table others ()");
     for (let round = 0; round < 50; round++) await Promise.all([read("notes"), read("others")]);
     await locker`begin`;
-    await locker`lock notes`;
+    await locker`lock notes, others`;
     const [blocked, behind] = [read("notes"), read("others")];
     await waitsFor("relation");
     await behind.cancel();
