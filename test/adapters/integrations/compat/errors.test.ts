@@ -189,7 +189,7 @@ describe.skipIf(whyNoCluster())(`the errors of a drop-in ${whyNoCluster() ?? ""}
         failureOf(tagOf(driver, server.url, { query_timeout: 0.3 }).unsafe(SLEEP));
       const [own, real] = await Promise.all([fail(postgres), fail(postgres4)]);
       expect(codesOf(own)).toEqual(codesOf(real));
-      expect(findHoldfastError(own)?.code).toBe("DEADLINE");
+      expect(findHoldfastError(own)).toMatchObject({ sqlState: "57014", executed: "no" });
     });
 
     test("query_timeout does not say that a write was cancelled", async () => {

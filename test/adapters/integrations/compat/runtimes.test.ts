@@ -33,7 +33,9 @@ function answerWith(errorName: string, list: unknown = [1, 2]): object {
   };
 }
 
-const OF_POSTGRES = answerWith("PostgresError"), OF_NEON = answerWith("NeonDbError");
+const ONLY_POSTGRES = { described: [[25], ["n"]], copied: "2\n" };
+const OF_POSTGRES = { ...answerWith("PostgresError"), ...ONLY_POSTGRES };
+const OF_NEON = answerWith("NeonDbError");
 const AROUND_DRIZZLE = ["object", "string"];
 const CONCURRENT = 4;
 
@@ -126,7 +128,7 @@ describe.skipIf(missing)(`holdfast/compat ${missing ?? ""}`, () => {
     });
 
     const WITHOUT_TYPES = { options: { max: 5, fetch_types: false } };
-    const WITH_ARRAY_TEXT = answerWith("PostgresError", "{1,2}");
+    const WITH_ARRAY_TEXT = { ...answerWith("PostgresError", "{1,2}"), ...ONLY_POSTGRES };
 
     describe.each([
       ["in every request, with waitUntil(sql.end())", "/", { ends: true }, OF_POSTGRES],
