@@ -13,7 +13,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./compat/neon": ["@neondatabase/serverless"],
   "./compat/neon-serverless": ["@neondatabase/serverless"],
   "./compat/planetscale": ["@planetscale/database"],
-  "./compat/postgres": ["node:buffer", "node:module", "node:timers"],
+  "./compat/postgres": ["node:buffer", "node:module", "node:stream", "node:timers"],
   "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [
     "drizzle-orm",

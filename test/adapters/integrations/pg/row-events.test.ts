@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { inspect } from "node:util";
 import pg from "pg";
 import { describe, expect, test } from "vitest";
+import { findHoldfastError } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { FROM_REPLICA, ground, valueOf } from "./ground.ts";
 
@@ -107,7 +108,8 @@ describe.skipIf(whyNoCluster() !== undefined)("row events", () => {
       "select pg_terminate_backend(pid) from pg_stat_activity where query = $1",
       [text],
     );
-    expect(inspect(await failed, { depth: 5, showHidden: true })).toContain(
+    const [error] = await failed;
+    expect(inspect(findHoldfastError(error), { depth: 5, showHidden: true })).toContain(
       "because rows were already delivered",
     );
     client.release(true);

@@ -3,7 +3,7 @@
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { Pool } from "../../../../adapters/integrations/pg/mod.ts";
-import { createHoldfast, type Holdfast } from "../../../../mod.ts";
+import { createHoldfast, findHoldfastError, type Holdfast } from "../../../../mod.ts";
 import { until, whyNoCluster } from "../../../support/cluster/mod.ts";
 import { type Client, READ, Server } from "./stage.ts";
 
@@ -113,8 +113,10 @@ describe.skipIf(whyNoCluster() !== undefined)("a resent read", () => {
     await server.proxy.resetOpen();
     const error = await outcome;
     await server.unlock();
-    expect(error.executed ?? error.cause.executed).toBe("unknown");
-    expect([error.code, error.cause?.code]).toContain("AMBIGUOUS_WRITE");
+    expect(findHoldfastError(error)).toMatchObject({
+      code: "AMBIGUOUS_WRITE",
+      executed: "unknown",
+    });
     expect(await visits()).toBeLessThanOrEqual(1);
   });
 
