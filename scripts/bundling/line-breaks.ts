@@ -2,6 +2,9 @@
  * Keeps each top-level statement and each `throw` of a minified file on a line of its own. For an uncaught error Node
  * prints the line that threw it, which would otherwise be most of the file.
  *
+ * Function declarations, which are hoisted anyway, go to the end. An application's minifier then joins all constants
+ * into one statement.
+ *
  * @module
  */
 
@@ -18,6 +21,9 @@ export const LINE_BREAKS: Plugin = {
     const { program } = parseSync(fileName, code);
     const breakAt = (at: number): void => void text.appendLeft(at, `\n${MARK}`);
     for (const { end } of program.body) breakAt(end);
+    for (const { type, start, end } of program.body) {
+      if (type === "FunctionDeclaration" && end < code.length) text.move(start, end, code.length);
+    }
     new Visitor({ ThrowStatement: ({ start, end }) => [start, end].forEach(breakAt) }).visit(
       program,
     );

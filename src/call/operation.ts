@@ -28,7 +28,7 @@ export function runOn<R>(
   if (pinnedConnection?.isOpening) return openSession(endpoint, connection);
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   const { connector } = endpoint;
-  if (transfer && transfer.kind !== "copy" && !connector.streams && !connector.hasPortals) {
+  if (transfer && "portal" in transfer && !connector.streams && !connector.hasPortals) {
     const how = { ...runOptionsFor(operation), transfer: undefined, isOneOff: true };
     const run: RunText = (text, params) => {
       const own = statementRequest(text, params, how);
@@ -96,11 +96,11 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
   if (options !== undefined) Object.assign(how, options);
   if (protocol !== undefined) how.protocol = protocol;
   if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;
-  if (protocol !== undefined || transfer) how.mayStay = false;
+  if (protocol !== undefined || transfer && transfer.kind !== "rows") how.mayStay = false;
   if (transfer) {
     how.transfer = transfer;
-    // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
-    how.prepare = transfer.kind !== "copy";
+    // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when an upload fails.
+    how.prepare = transfer.kind !== "copy" || how.isWholeRead === true;
   }
   // The rows do not count before a check of the server's position has passed.
   if (native?.receiver && !connection?.positionCheck) how.receiver = native.receiver;

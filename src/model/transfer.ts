@@ -45,11 +45,17 @@ export interface Portal {
   /** The connection cannot stop reading while the sink is full, so each fetch needs a limit. */
   needsBatches?: boolean;
   /** Takes the place of `Connection.run` if the connector has no portals. */
-  readonly emulate: (transfer: Transfer, statement: BoundText, run: RunText) => Promise<Answer>;
+  readonly emulate: (
+    transfer: PortalTransfer,
+    statement: BoundText,
+    run: RunText,
+  ) => Promise<Answer>;
 }
 
-/** What `Connection.run` does with such a statement. It runs in a transaction. */
+/** What `Connection.run` does with such a statement. It runs in a transaction: see `DriverOptions.isWholeRead`. */
 export type Transfer =
+  /** Gives all rows to the sink. Only for a connector with `streams`. */
+  | { readonly kind: "rows"; readonly sink: Sink<Row>; readonly progress: Progress }
   /** Opens a portal, and answers with its first row. */
   | { readonly kind: "open"; readonly portal: Portal }
   /** Gives the next rows to the sink; 0: all. */
@@ -63,6 +69,9 @@ export type Transfer =
   | { readonly kind: "close"; readonly portal: Portal }
   /** `handler` is the driver's `CopyHandler`. */
   | { readonly kind: "copy"; readonly handler: unknown; readonly progress: Progress };
+
+/** The transfers that use a portal. */
+export type PortalTransfer = Extract<Transfer, { readonly portal: Portal }>;
 
 /** Of a statement that goes at the application's pace: its timeout and its latency count for each wait by itself. */
 export interface Progress {

@@ -97,6 +97,8 @@ export interface RunOptions {
   readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */
   readonly transfer?: Transfer | undefined;
+  /** @internal With `transfer`: it is sent with BEGIN READ ONLY and COMMIT, in one request. */
+  readonly isWholeRead?: boolean;
   /** @internal With `raw`. */
   readonly receiver?: RowReceiver | undefined;
   /** Whether a query cache between the client and the database may answer with an older result. @default {false} */

@@ -8,7 +8,7 @@
 import type { PlaceholderPlan } from "./placeholders.ts";
 import { isMark, isWord, type Token } from "./span.ts";
 import { splitStatements } from "./statements.ts";
-import { tokenize } from "./lexer.ts";
+import { scan } from "./lists.ts";
 import { isWriteVerb } from "./keywords.ts";
 
 /** The text of a statement that also inserts its token. */
@@ -36,7 +36,7 @@ export interface Marked {
 export function markWith(plan: PlaceholderPlan, table: string): Marked | undefined {
   const { text, expected } = plan;
   if (expected === undefined || expected > MOST_PARAMS - OWN_PARAMS) return undefined;
-  const { tokens, complete } = tokenize(text, "postgres");
+  const { tokens, complete } = scan(text, "postgres");
   const [span, ...others] = splitStatements(tokens, "postgres");
   if (!complete || !span || others.length > 0) return undefined;
   const own = tokens.slice(span.from, span.to);

@@ -5,24 +5,30 @@
  * @module
  */
 
+import { MAX_USUAL_TEXT } from "../model/text-cache.ts";
+
 /** So many texts are admitted at first sight: all that most applications have (our choice). */
 const FREELY_ADMITTED = 2_048;
 /** The hashes of up to 2^14 texts are remembered. */
 const SLOT_BITS = 14;
+/** Of a longer text, half as many characters are hashed at each end (our choice). A collision only admits a text early. */
+const MAX_HASHED = 2_048;
 
 /** One cache's. */
 export class Doorkeeper {
   #admitted = 0;
   #hashes: Int32Array | undefined = undefined;
 
-  /** For a text that is not in the cache. Beyond the first ones, a text is admitted when it comes again. */
+  /** For a text that is not in the cache. Beyond the first ones of usual length, a text is admitted when it comes again. */
   admits(text: string): boolean {
-    if (!this.#hashes && ++this.#admitted <= FREELY_ADMITTED) return true;
+    const { length } = text;
+    if (length <= MAX_USUAL_TEXT && ++this.#admitted <= FREELY_ADMITTED) return true;
     this.#hashes ??= new Int32Array(1 << SLOT_BITS);
     const hashes = this.#hashes;
     // FNV-1a, and a multiplication that carries its low bits to the high ones.
-    let hash = 0x811c9dc5 | 0;
-    for (let at = 0; at < text.length; at++) {
+    let hash = 0x811c9dc5 ^ length;
+    for (let at = 0; at < length; at++) {
+      if (at === MAX_HASHED / 2) at = Math.max(at, length - at);
       hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
     }
     const slot = Math.imul(hash, 0x9e3779b1) >>> 32 - SLOT_BITS;

@@ -7,19 +7,14 @@
  */
 
 import type { Dialect } from "../model/statement.ts";
-import { isDigit, isSpace, isWordPart } from "./chars.ts";
+import { isDigit } from "./chars.ts";
 import { tokenize, type Tokens } from "./lexer.ts";
-import { endOfString, type StringRule } from "./literals.ts";
+import { endOfMatch, endOfString, type StringRule } from "./literals.ts";
 import { isMark, type Token } from "./span.ts";
 
-const COMMA = 44;
-const OPEN = 40;
-const CLOSE = 41;
 const QUOTE = 39;
 const DOLLAR = 36;
 const MARK = 63;
-const DOT = 46;
-const MINUS = 45;
 
 /** The placeholders among the skipped elements. */
 export interface Skipped {
@@ -37,12 +32,13 @@ export interface Scanned extends Tokens {
 /** Reads a text once, for its classification and its placeholders. */
 export function scan(text: string, dialect: Dialect, plain?: StringRule): Scanned {
   const skipped: Skipped = { highest: 0, marks: [] };
-  const { tokens, complete } = tokenize(
-    text,
-    dialect,
-    (all, at) => skipElements(all, at, skipped),
-    plain,
-  );
+  const mayHavePlaceholders = text.includes("$") || text.includes("?");
+  const skip = (_: string, start: number): number => {
+    const end = skipElements(text, start);
+    if (mayHavePlaceholders) recordPlaceholders(text, start, end, skipped);
+    return end;
+  };
+  const { tokens, complete } = tokenize(text, dialect, skip, plain);
   return { tokens, complete, skipped };
 }
 
@@ -78,23 +74,31 @@ export function withElements(tokens: readonly Token[], text: string): Token[] {
   return all;
 }
 
+/** A value that both dialects read in the same way, with the ASCII white space after it. */
+const PLAIN = String.raw`(?:[-$]?\d[\d.]*|'[^'\\]*'|\?|null|default|true|false)[ \t-\r]*`;
 /**
- * The position of a list's last plain element, from a position after one of its commas. If no element can be
- * skipped, it is the position after the whitespace there. Everything that is not plain (a comment, an escape, a
- * call) ends the skipping, and is read as usual.
+ * Plain values and rows of them, each with its comma. The counts have limits because the engines remember each repetition,
+ * and fail at some millions. A row beyond them is skipped value by value.
  */
-export function skipElements(text: string, start: number, skipped: Skipped): number {
-  let last = skipSpaces(text, start);
-  while (true) {
-    const end = text.charCodeAt(last) === OPEN ? endOfRow(text, last) : endOfPlain(text, last);
-    const comma = end < 0 ? end : skipSpaces(text, end);
-    if (comma < 0 || text.charCodeAt(comma) !== COMMA) return last;
-    recordPlaceholders(text, last, end, skipped);
-    last = skipSpaces(text, comma + 1);
+const ELEMENTS = new RegExp(
+  String
+    .raw`(?:[ \t-\r]*(?:${PLAIN}|\([ \t-\r]*${PLAIN}(?:,[ \t-\r]*${PLAIN}){0,2000}\)[ \t-\r]*),){0,200}`,
+  "iy",
+);
+
+/**
+ * The position after the comma before a list's last plain element, from a position after one of its commas. Everything
+ * that is not plain (a comment, an escape, a call) ends the skipping, and is read as usual.
+ */
+export function skipElements(text: string, start: number): number {
+  for (let at = start;;) {
+    const end = endOfMatch(text, at, ELEMENTS);
+    if (end === at) return at;
+    at = end;
   }
 }
 
-/** Records the placeholders of one element, which contains only plain values. */
+/** Records the placeholders among elements that hold only plain values. */
 function recordPlaceholders(text: string, start: number, end: number, skipped: Skipped): void {
   for (let at = start; at < end; at++) {
     const code = text.charCodeAt(at);
@@ -109,47 +113,4 @@ function recordPlaceholders(text: string, start: number, end: number, skipped: S
       if (number > skipped.highest) skipped.highest = number;
     }
   }
-}
-
-/** `(1, 'a', null)` */
-function endOfRow(text: string, start: number): number {
-  let at = start;
-  do {
-    const end = endOfPlain(text, skipSpaces(text, at + 1));
-    if (end < 0) return -1;
-    at = skipSpaces(text, end);
-  } while (text.charCodeAt(at) === COMMA);
-  return text.charCodeAt(at) === CLOSE ? at + 1 : -1;
-}
-
-const CONSTANT = /(?:null|default|true|false)(?![\w$\x80-\uffff])/iy;
-
-/** The end of a value that both dialects read in the same way; -1: it is no such value. */
-function endOfPlain(text: string, start: number): number {
-  const code = text.charCodeAt(start);
-  if (code === QUOTE) return endOfText(text, start);
-  if (code === MARK) return start + 1;
-  const digits = code === MINUS || code === DOLLAR ? start + 1 : start;
-  if (isDigit(text.charCodeAt(digits))) {
-    let at = digits + 1;
-    while (isDigit(text.charCodeAt(at)) || text.charCodeAt(at) === DOT) at++;
-    return isWordPart(text.charCodeAt(at)) ? -1 : at;
-  }
-  CONSTANT.lastIndex = start;
-  return CONSTANT.test(text) ? CONSTANT.lastIndex : -1;
-}
-
-function endOfText(text: string, start: number): number {
-  for (let at = start + 1; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === 92 /* \ */) return -1;
-    if (code === QUOTE) return text.charCodeAt(at + 1) === QUOTE ? -1 : at + 1;
-  }
-  return -1;
-}
-
-function skipSpaces(text: string, start: number): number {
-  let at = start;
-  while (isSpace(text.charCodeAt(at))) at++;
-  return at;
 }

@@ -6,7 +6,7 @@
 
 import type { Dialect } from "../model/statement.ts";
 import { isWriteVerb } from "./keywords.ts";
-import { tokenize } from "./lexer.ts";
+import { scan } from "./lists.ts";
 import { afterParenthesis, isMark, type Span, type Token, wordOf } from "./span.ts";
 import { splitStatements } from "./statements.ts";
 
@@ -18,7 +18,7 @@ const QUERY_VERBS = /^(?:select|values|table)$/;
 
 /** In doubt it may. */
 export function mayReturnRows(text: string, dialect: Dialect): boolean {
-  const { tokens, complete } = tokenize(text, dialect);
+  const { tokens, complete } = scan(text, dialect);
   return !complete || !splitStatements(tokens, dialect).every(returnsNone);
 }
 

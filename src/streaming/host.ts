@@ -49,6 +49,8 @@ export interface TransferCall<T> {
   readonly copy?: Omit<ExclusiveUse, "stop">;
   /** Runs again after a failure, until `activity.hasBegun`. A transaction of its own is committed when it resolves. */
   readonly work: (run: RunInside) => Promise<T>;
+  /** The same work as one statement, which a plain read may send with its BEGIN and COMMIT. */
+  readonly asOne?: ((run: RunInside) => Promise<T>) | undefined;
 }
 
 /** Whether it makes no difference if the statement is committed or rolled back. */

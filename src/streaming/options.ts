@@ -51,6 +51,7 @@ export function readTransferOptions<O extends TransferOptions>(
   moreKeys: readonly string[] = [],
 ): O & { readonly idleTimeoutMs: number } {
   checkedOptions(options, [...KEYS[kind], ...moreKeys]);
-  const { idleTimeoutMs = IDLE_MS } = options;
-  return { ...options, idleTimeoutMs, ...readReserve({ idleTimeoutMs }) };
+  const { idleTimeoutMs } = options;
+  const checked = idleTimeoutMs === undefined ? undefined : readReserve({ idleTimeoutMs });
+  return { ...options, idleTimeoutMs: checked?.idleTimeoutMs ?? IDLE_MS };
 }

@@ -2,6 +2,9 @@
  * A session's stream or COPY: on a connection that is reserved for it, in a transaction of its own. So it stays on one server
  * behind a pooler, and keeps nothing unless it comes to its end.
  *
+ * A plain read is first sent in one request with its BEGIN and COMMIT. That transaction is read-only, so there is nothing
+ * that a `break` or an error would have to undo. A read that writes through a view is refused, and then runs as a write does.
+ *
  * @module
  */
 
@@ -13,13 +16,23 @@ import { reportGivenUp } from "../health/record-attempt.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import { transferLost } from "../transactions/reserve-loss.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
-import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
-import type { Plan } from "../statement/statement-cache.ts";
+import type { Activity } from "./activity.ts";
+import {
+  isPlainRead,
+  refuseConnector,
+  type RunInside,
+  type SessionHost,
+  type TransferCall,
+} from "./host.ts";
+import { learnWrite, type Plan } from "../statement/statement-cache.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** The kinds of failure that another attempt may not meet. */
 const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
+
+/** Texts whose result may tell that their transaction is read-only. */
+const SHOWS_READ_ONLY = /read_only|pg_settings|^\s*show\b/i;
 
 /** Resolves to `undefined` if it was stopped. */
 export async function runOnOwnConnection<T>(
@@ -36,12 +49,14 @@ export async function runOnOwnConnection<T>(
   const cancel = (): void => controller.abort();
   let readOnly = (intent ?? plan.classification.intent) === "read";
   let delayMs = 0;
+  let mayGoAsOne = call.asOne !== undefined && isPlainRead(plan, call.options) &&
+    !plan.classification.leavesState && !SHOWS_READ_ONLY.test(plan.text);
   const breaks: Break[] = [];
   activity.onStop.add(() => {
     if (activity.reason) cancel();
   });
   deposit(client.budget, clock.now());
-  for (let attempt = 1;; attempt++) {
+  for (let attempt = 1; !activity.isStopped;) {
     activity.onStop.add(cancel);
     const terms = await host.terms({
       readOnly,
@@ -63,33 +78,63 @@ export async function runOnOwnConnection<T>(
       writes: !readOnly,
       mayStartAgain,
     });
+    const isOne = reservation.isForOneRead = mayGoAsOne && takesOneStatement(reservation);
+    mayGoAsOne = false;
     try {
-      return await runInTransaction(reservation, call, cancel);
+      return await (isOne && call.asOne
+        ? call.asOne(runnerOn(reservation, activity, cancel))
+        : runInTransaction(reservation, call, cancel));
     } catch (error) {
       if (!isHoldfastError(error) || activity.isStopped) throw error;
-      // As with a query: what a replica refuses as a write goes to the primary.
+      // As with a query: what is refused as a write goes to the primary.
       const isWrite = readOnly && error.kind === "readOnly";
+      if (isWrite && isOne) learnWrite(client.plans, plan, client.dialect);
+      // As a BEGIN that finds its connection dead, this counts as no attempt.
+      const isFree = isOne && (isWrite || reservation.isLost && error.code === "UNAVAILABLE");
       const mayRetry = !activity.hasBegun && error.executed === "no" &&
-        (isWrite ||
+        (isFree || isWrite ||
           isTransient(error) && attempt < retry.maxAttempts &&
             withdraw(client.budget, clock.now()));
       if (!mayRetry) throw giveUp(withIdleFailure(error, reservation));
       const deadlineAt = clock.now() + terms.timeoutMs;
       await refuseAfterCrashes(scope, { breaks, signal, deadlineAt }, () => giveUp(error));
+      if (isFree) continue;
       if (isWrite) readOnly = false;
       delayMs = isWrite ? 0 : delayBefore(retry, attempt, delayMs, random);
       tellRerun(client, error, attempt, delayMs);
+      attempt++;
     } finally {
       await reservation.release(false);
     }
     await wait(scope, signal, delayMs);
-    if (activity.isStopped) return undefined;
   }
+  return undefined;
 }
 
 /** Throws for a statement whose session state would be lost with its connection. */
 function refuseStatement(plan: Plan): void {
   if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
+}
+
+/**
+ * Of the proxies only PgBouncer is known to pass such a request on as it is. There a bookmark is checked with the
+ * statement, which is too late for its rows, and settings may need a transaction.
+ */
+function takesOneStatement({ endpoint, connection, terms }: Reservation): boolean {
+  if (endpoint?.connector.streams !== true || !connection) return false;
+  return connection.isPooled !== true ||
+    connection.holdsSession === true && !terms.bookmark && !terms.settings;
+}
+
+/** A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then. */
+function runnerOn(reservation: Reservation, { onStop }: Activity, cancel: () => void): RunInside {
+  return (statement) => {
+    onStop.add(cancel);
+    if (reservation.isForOneRead) {
+      statement = { ...statement, options: { ...statement.options, isWholeRead: true } };
+    }
+    return reservation.run(statement).finally(() => onStop.delete(cancel));
+  };
 }
 
 /** One attempt: BEGIN, the transfer, and COMMIT unless it was stopped. */
@@ -101,11 +146,7 @@ async function runInTransaction<T>(
   refuseConnector(reservation.client, plan, reservation.endpointId);
   reservation.isForOneTransaction = true;
   await reservation.run({ text: "begin", params: [], mayDefer: true });
-  // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
-  const value = await work((statement) => {
-    activity.onStop.add(cancel);
-    return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
-  });
+  const value = await work(runnerOn(reservation, activity, cancel));
   if (activity.isStopped) return undefined;
   try {
     await reservation.run({ text: "commit", params: [] });

@@ -10,6 +10,7 @@ import type { Answer } from "../model/result.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
 import type { BoundText } from "../model/transaction.ts";
 import type { Portal, RunText } from "../model/transfer.ts";
+import { bytesOf } from "../model/values/size.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { beginsQuery } from "../statement/keywords.ts";
 import { firstWord } from "../statement/lexer.ts";
@@ -90,12 +91,4 @@ export function asPortal(cursor: SqlCursor, limit: ResultLimit | undefined): Por
     if (cursor.isQuery && (await run(exists, [cursor.name])).rows.length > 0) await run(close, []);
     return NO_ROWS;
   };
-}
-
-/** An estimate, by which the next batch is sized. */
-export function bytesOf(value: unknown, depth = 16): number {
-  if (typeof value === "string") return 8 + value.length;
-  if (typeof value !== "object" || value === null || depth === 0) return 8;
-  if (ArrayBuffer.isView(value)) return value.byteLength;
-  return Object.values(value).reduce<number>((sum, one) => sum + bytesOf(one, depth - 1), 8);
 }

@@ -1,5 +1,5 @@
 /**
- * The rows of a statement, from a portal. The first row comes by itself, as the answer of an ordinary statement: up to there
+ * The rows of a statement. A session's plain read is sent as one request (`own-connection.ts`), and others use a portal. Its first row comes by itself, as the answer of an ordinary statement: up to there
  * it can be retried, and the driver can ask for the types of its columns.
  *
  * On a connection of the stream's own the server then sends all others, and waits whenever the socket is not read. On its
@@ -20,7 +20,8 @@ import { BufferedIterator } from "./buffered-iterator.ts";
 import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
 import { readTransferOptions, type StreamOptions } from "./options.ts";
 import { activityOn, runTransfer } from "./run-transfer.ts";
-import { asPortal, bytesOf, SqlCursor } from "./sql-cursor.ts";
+import { asPortal, SqlCursor } from "./sql-cursor.ts";
+import { bytesOf } from "../model/values/size.ts";
 import { driverOptions } from "../options/call.ts";
 
 /** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
@@ -48,8 +49,10 @@ export function stream<R>(
   const { client } = host.owner;
   const { text, params: values, fragment } = readSql(host.sender, statement, params);
   const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
+  const plan = planFor(client.plans, text, client.dialect);
   const call = {
     text,
+    plan,
     params: [...values],
     fragment,
     options: driverOptions({
@@ -59,7 +62,6 @@ export function stream<R>(
       watcher: given.watcher,
     }),
   };
-  const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;
   if (statements !== 1 || intent === "transaction" || queryType === "copy") {
     throw new UsageError(
@@ -101,10 +103,17 @@ export function stream<R>(
       if (!isPlainRead(plan, options)) await sink.drained();
     }
   };
-  const rows = new BufferedIterator<Row>(
-    activity,
-    (sink) => runTransfer(host, { plan, options, activity, work: (run) => work(run, sink) }),
-  );
+  const rows = new BufferedIterator<Row>(activity, (sink) => {
+    const asOne = (run: RunInside): Promise<unknown> =>
+      run({ ...call, transfer: { kind: "rows", sink, progress: activity } });
+    return runTransfer<unknown>(host, {
+      plan,
+      options,
+      activity,
+      work: (run) => work(run, sink),
+      asOne: host.onOpen || host.limit ? undefined : asOne,
+    });
+  });
   // The caller says what its rows look like.
   return rows as AsyncIterableIterator<R>;
 }

@@ -30,14 +30,20 @@ export function hasDoubtedRole({ endpoints }: TopologyClient): boolean {
   return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated);
 }
 
-/** Presumes a primary, if none was ever known and the shared state doubts no role. Each endpoint is presumed at most once. */
-export function presumePrimary(client: TopologyClient): void {
+/**
+ * Presumes a primary, if none was ever known and the shared state doubts no role. Each endpoint is presumed at most once.
+ *
+ * @param isFirstRead whether it is for a read that no health check and no store would follow. A lone endpoint serves that in
+ *   either role, so its report can wait for the client's next call.
+ */
+export function presumePrimary(client: TopologyClient, isFirstRead = false): void {
   const { epoch, members } = client.topology;
   if (epoch > 0 || members.some(({ role }) => role === "primary") || hasDoubtedRole(client)) return;
   const all = [...client.endpoints.values()];
   // A login through Hyperdrive reports no role, and a single binding has no rival.
-  const isLoneHyperdrive = all.length === 1 && all[0]?.connector.runsSteps === false;
-  if (!isLoneHyperdrive && !all.every((one) => isManaged(client, one))) return;
+  const runsSteps = all.length === 1 ? all[0]?.connector.runsSteps : undefined;
+  const isLone = runsSteps === false || runsSteps === true && isFirstRead;
+  if (!isLone && !all.every((one) => isManaged(client, one))) return;
   for (const endpoint of all) {
     const { id, member: { role, draining }, presumption } = endpoint;
     if (role !== "unknown" || draining) continue;
@@ -47,7 +53,8 @@ export function presumePrimary(client: TopologyClient): void {
     }
     // An endpoint that was already presumed or probed gets its role from its own answer.
     if (presumption !== undefined || endpoint.roleCheck.stageAt > -Infinity) return;
-    endpoint.presumption = endpoint.connector.places === true ? "askWithCall" : "askFirst";
+    const asksWithCall = endpoint.connector.places === true && runsSteps !== true;
+    endpoint.presumption = asksWithCall ? "askWithCall" : "askFirst";
     return updateTopology(client, { type: "hinted", id, role: "primary" });
   }
 }

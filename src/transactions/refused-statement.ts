@@ -11,7 +11,7 @@ import type { ClassifiedFailure } from "../call/state.ts";
 import { QueryError, UsageError } from "../errors.ts";
 import { Failure, messageOf } from "../model/failure.ts";
 import type { Result } from "../model/result.ts";
-import { tokenize } from "../statement/lexer.ts";
+import { scan } from "../statement/lists.ts";
 import { wordAt } from "../statement/span.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { splitStatements } from "../statement/statements.ts";
@@ -86,7 +86,7 @@ export function notCommitted({ refused }: ConnectionHolder): UsageError {
 
 /** `undefined`: the text's first statement neither commits nor rolls back. */
 function firstVerb(text: string): "commit" | "rollback" | undefined {
-  const [first] = splitStatements(tokenize(text, "postgres").tokens, "postgres");
+  const [first] = splitStatements(scan(text, "postgres").tokens, "postgres");
   if (!first) return undefined;
   const word = wordAt(first, first.from), step = stepOf(first, "postgres");
   if (word === "rollback" || word === "abort") return "rollback";

@@ -105,6 +105,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   rejectsFailedCommit: boolean;
   /** Set by a holder that releases it after one transaction. */
   isForOneTransaction = false;
+  /** Set by a holder that releases it after one read with `isWholeRead`, and repeats that itself. */
+  isForOneRead = false;
   #gathering: Gathering | undefined;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
@@ -154,7 +156,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Whether nothing was done on the connection, and the reservation has not ended. */
   get isReplaceable(): boolean {
-    return this.#isUnused && !this.#isDestroyed && !this.isLost;
+    return this.#isUnused && !this.#isDestroyed && !this.isLost && !this.isForOneRead;
   }
 
   protected get isCommittable(): boolean {
@@ -162,7 +164,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   }
 
   protected get readsSession(): boolean {
-    return this.clearsAll && this.lease?.isViaPooler === true;
+    return this.clearsAll && !this.isForOneRead && this.lease?.isViaPooler === true;
   }
 
   mayStartAgain(): boolean {

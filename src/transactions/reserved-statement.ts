@@ -113,7 +113,7 @@ export function removeListeners(connection: NonNullable<Holder["connection"]>): 
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */
 export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall): QueuedStatement {
   const { client, connection, begin, terms } = holder;
-  const isInside = stateOf(holder) !== "idle";
+  const isInside = stateOf(holder) !== "idle" || call.options?.isWholeRead === true;
   const isControl = plan.classification.intent === "transaction";
   const mayCommit = commits(client, plan, isInside);
   holder.commits = !isInside || mayCommit;

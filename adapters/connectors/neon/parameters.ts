@@ -10,7 +10,8 @@ import { lazy } from "../../../src/model/lazy.ts";
 import { isPackedColumn, packColumn } from "../../../src/model/values/packed-column.ts";
 import { hasMethod, jsonOf } from "../../../src/model/values/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
-import { wordsIn } from "../../../src/statement/lexer.ts";
+import { scan } from "../../../src/statement/lists.ts";
+import { wordsOf } from "../../../src/statement/span.ts";
 import { unencodable } from "../../shared/postgres/protocol/failure.ts";
 import { jsonParameters, untypedStatement } from "../../shared/postgres/sql/untyped-statement.ts";
 import { writeInstant } from "../../shared/postgres/types/dates.ts";
@@ -116,7 +117,7 @@ const SHOWS_TYPE =
 
 function kindsShownBy(text: string): TypeKinds {
   const kinds = new Map<number, TypeKind>();
-  const words = ` ${wordsIn(text).join(" ")}`;
+  const words = ` ${wordsOf(scan(text, "postgres").tokens).join(" ")}`;
   // The first occurrence of a parameter gives it its type.
   for (const [, listed, cast, name = "", array] of [...words.matchAll(SHOWS_TYPE)].reverse()) {
     const index = Number(listed ?? cast) - 1;

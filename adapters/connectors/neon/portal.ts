@@ -19,7 +19,7 @@ export async function runOnPortal(
   transfer: Transfer,
   decode: (answer: Answer) => Answer,
 ): Promise<Answer[]> {
-  if (transfer.kind === "copy") throw copyRefused("unsent");
+  if (!("portal" in transfer)) throw copyRefused("unsent");
   const { portal } = transfer;
   if (transfer.kind === "close") return await session.closePortal(portal);
   if (transfer.kind === "open") {

@@ -14,6 +14,8 @@ import { bytesIn, parameterText } from "../../shared/postgres/types/value-text.t
 import type { TypedParameter } from "../../shared/api-format/typed-values.ts";
 import { isPackedColumn } from "../../../src/model/values/packed-column.ts";
 
+const ISO_LENGTH = 24;
+
 /** `texts` are the parameters as they are encoded without a type. `hasZone`: the option `timestamp` is set. */
 export function typedParameters(
   { text: statement, params }: BoundText,
@@ -24,7 +26,7 @@ export function typedParameters(
   const needsType = (i: number): boolean => (open ??= withoutContext(statement)).has(i);
   return texts.map((text, i): TypedParameter => {
     const value = params[i];
-    if (text === null) return null;
+    if (text === null || typeof value === "string") return text;
     if (typeof value === "number") return Number.isFinite(value) ? value : ["number", text];
     if (isPackedColumn(value)) {
       const column = { text: "", params: value[1] };
@@ -41,7 +43,9 @@ export function typedParameters(
     if (typeof value === "boolean" && needsType(i)) return value;
     if (typeof value === "bigint" && needsType(i)) return ["bigint", text];
     if (!isDate(value) || hasZone) return text;
-    return needsType(i) ? ["date", value.toISOString()] : ["array", jsonOf(value), null, "dates"];
+    if (needsType(i)) return ["date", value.toISOString()];
+    // With a year of four digits the text is that of `toJSON`, which takes longer.
+    return ["array", text.length === ISO_LENGTH ? `"${text}"` : jsonOf(value), null, "dates"];
   });
 }
 

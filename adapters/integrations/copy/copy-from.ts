@@ -65,7 +65,7 @@ export async function copyFrom(
       refused: withoutData,
     });
     const transfer = { kind: "copy", handler, progress: activity } as const;
-    return await run({ text: plan.text, params: [], fragment, transfer }).finally(() =>
+    return await run({ text: plan.text, plan, params: [], fragment, transfer }).finally(() =>
       handler.fail()
     );
   };

@@ -43,12 +43,12 @@ export function copyTo(
   const chunks = new BufferedIterator<CopyChunk>(activity, (sink) => {
     const work = async (run: RunInside): Promise<void> => {
       const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
-      await run({ text: plan.text, params: [], fragment, transfer });
+      await run({ text: plan.text, plan, params: [], fragment, transfer });
       // In a transaction or on a reserved connection, stay busy until the last chunk is consumed. A concurrent
       // statement is then always refused, even if the data fits into the buffer. A COPY that may write also waits.
       if (host.kind !== "session" || !isPlainRead(plan, options)) await sink.drained();
     };
-    return runCopy(host, { plan, options, activity, work });
+    return runCopy(host, { plan, options, activity, work, asOne: work });
   });
   // No stack leads from `pull` to the reader of a web stream.
   const caller = new Error();

@@ -17,10 +17,14 @@ import { copyDirections } from "../../../src/statement/intent/copy.ts";
 /** Where the data of a COPY comes from, or goes to. */
 export type Direction = "from stdin" | "to stdout";
 
+const directions = new WeakMap<Plan, string | undefined>();
+
 /** Returns the direction of a single COPY from or to the client, or `undefined` for any other text. */
-export function directionOf({ text, classification }: Plan): Direction | undefined {
+export function directionOf(plan: Plan): Direction | undefined {
+  const { text, classification } = plan;
   if (classification.queryType !== "copy" || classification.statements !== 1) return undefined;
-  const [found] = copyDirections(text);
+  if (!directions.has(plan)) directions.set(plan, copyDirections(text)[0]);
+  const found = directions.get(plan);
   return found === "from stdin" || found === "to stdout" ? found : undefined;
 }
 

@@ -19,7 +19,7 @@ import {
   isJson,
   TIMESTAMPTZ,
 } from "../postgres/types/type-oids.ts";
-import { hexOf, parameterText } from "../postgres/types/value-text.ts";
+import { hexOf, parameterText, valueText } from "../postgres/types/value-text.ts";
 import { withoutContext } from "../postgres/sql/untyped-statement.ts";
 import { writeInstant } from "../postgres/types/dates.ts";
 import { timeZoneOf } from "../postgres/types/time-zone.ts";
@@ -37,14 +37,10 @@ export const TYPED_FORMAT: ValueFormat = {
   prepare: withUndeclaredDates,
   encode(value, type, _declared, zone) {
     if (value instanceof Uint8Array) return type === BYTEA ? hexOf(value) : undefined;
-    const textOf = (one: unknown, oneType: number): string =>
-      DATE_TYPES.includes(oneType) && isTime(one)
-        ? writeFor(oneType, new Date(one), timeZoneOf(zone))
-        : inputText(one, oneType);
-    if (!Array.isArray(value)) return value === null ? undefined : textOf(value, type);
+    if (!Array.isArray(value)) return value === null ? undefined : textOf(value, type, zone);
     const element = ELEMENT_TYPES.get(type);
     if (element === undefined) return isJson(type) ? JSON.stringify(value) : undefined;
-    return writeArray(value, (one) => textOf(one, element), delimiterOf(element));
+    return writeArray(value, (one) => textOf(one, element, zone), delimiterOf(element));
   },
   describe: (fields, timeZone) =>
     fields.some(isTimestamp)
@@ -73,6 +69,8 @@ export function readTyped(given: unknown): unknown {
   if (kind === "bytes" && isHexText(content)) return bytesOfHex(content);
   if (typeof content === "string") {
     if (kind === "array" && elements === "dates") {
+      // A reviver takes several times as long.
+      if (content.startsWith('"')) return new Date(JSON.parse(content) as string);
       return JSON.parse(
         content,
         (_, one: unknown) => typeof one === "string" ? new Date(one) : one,
@@ -98,6 +96,13 @@ const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
 /** Whether it is a `Date` or its milliseconds. */
 function isTime(value: unknown): value is Date | number {
   return value instanceof Date || Number.isFinite(value) && !DAY.test(String(value));
+}
+
+function textOf(value: unknown, type: number, zone: string | undefined): string {
+  if (DATE_TYPES.includes(type)) {
+    if (isTime(value)) return writeFor(type, new Date(value), timeZoneOf(zone));
+  } else if (typeof value !== "object" && !isJson(type)) return valueText(value);
+  return inputText(value, type);
 }
 
 function inputText(value: unknown, type: number): string {

@@ -74,7 +74,7 @@ function askRole(
 }
 
 /** Whether a replica could answer the call, but must not. A lone one serves what it would serve a bare driver. */
-function dependsOnRole(operation: Operation): boolean {
+export function dependsOnRole(operation: Operation): boolean {
   const { scope: { client }, work, preference, bookmark, pinnedConnection } = operation;
   if (pinnedConnection?.lease || changesRows(operation)) return false;
   const isLone = client.endpoints.size === 1;

@@ -8,13 +8,18 @@ import { type NoEndpoint, selectEndpoint } from "../../routing/select-endpoint.t
 import type { CallClient, Fact, MissingFacts, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { missingMeasurements } from "./measurements.ts";
-import { askAsCaller, missingRole } from "./check-role.ts";
+import { askAsCaller, dependsOnRole, missingRole } from "./check-role.ts";
 import { missingComparison, missingForTags } from "./compare-database.ts";
 import { missingConfirmation } from "./confirm-primary.ts";
 import { reportOvertaken } from "../../health/record-attempt.ts";
 import { closedUnderway } from "../prepare-operation.ts";
 import { noEndpointError } from "../to-error.ts";
-import { presumePrimary, withdrawPresumption } from "../../topology/presumed-primary.ts";
+import { requestRoleCheck } from "../../topology/role-check.ts";
+import {
+  isPresumed,
+  presumePrimary,
+  withdrawPresumption,
+} from "../../topology/presumed-primary.ts";
 
 /** What the call did last: nothing, an attempt, or a wait for those facts. */
 export type LastStep = "start" | "attempt" | Fact;
@@ -68,9 +73,17 @@ function withoutEndpoint(
 }
 
 /** Presumes a primary for a call that would go there first. */
-function presumeFor(client: CallClient, { work, preference: { mode } }: Operation): void {
-  if (client.topology.members[0]?.role === "primary") return;
+function presumeFor(client: CallClient, operation: Operation): void {
+  const { scope, work, preference: { mode } } = operation;
+  if (client.topology.members[0]?.role === "primary") {
+    const [first] = scope.isRequest ? client.endpoints.values() : [];
+    // The next login brings the report that the first read did without.
+    if (first?.connector.runsSteps === true && isPresumed(first)) requestRoleCheck(first);
+    return;
+  }
   const isFirstChoice = work === "write" || mode.startsWith("primary") ||
     (client.endpoints.size === 1 && mode !== "secondary");
-  if (isFirstChoice) presumePrimary(client);
+  const isFirstRead = scope.isRequest && work === "read" && !operation.mayWrite &&
+    !operation.pinnedConnection && !client.hooks.checkRecord && !dependsOnRole(operation);
+  if (isFirstChoice) presumePrimary(client, isFirstRead);
 }

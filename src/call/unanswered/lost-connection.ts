@@ -7,6 +7,7 @@
  * @module
  */
 
+import { bytesOf } from "../../model/values/size.ts";
 import type { Failure } from "../../model/failure.ts";
 import type { Lease } from "../../pool/lease.ts";
 import type { Pool } from "../../pool/pool.ts";
@@ -142,12 +143,5 @@ function closeIdleSince(pool: Pool, limit: number): void {
 /** The approximate size of the call in bytes. */
 function sizeOf({ statement, batch }: Operation): number {
   const statements = batch?.statements ?? [statement];
-  return statements.reduce((sum, { text, params }) => sum + text.length + sizeOfValue(params), 0);
-}
-
-function sizeOfValue(value: unknown): number {
-  if (typeof value === "string") return value.length;
-  if (typeof value !== "object" || value === null) return 8;
-  if (ArrayBuffer.isView(value)) return value.byteLength;
-  return Object.values(value).reduce<number>((sum, one) => sum + sizeOfValue(one), 0);
+  return statements.reduce((sum, { text, params }) => sum + text.length + bytesOf(params), 0);
 }

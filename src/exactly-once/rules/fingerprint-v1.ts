@@ -70,11 +70,6 @@ function fingerprintOf({ kind, statements, raw, dialect }: KeyedWork, numbers: N
   return `${kind === "batch" ? "batch:" : ""}${raw ? "raw:" : ""}${digestV1(told)}`;
 }
 
-/** 32 hexadecimal digits. */
-export function digestV1(text: string): string {
-  return SEEDS.map((seed) => hash(text, seed)).join("");
-}
-
 /** A registered symbol, so that two copies of the package recognise each other's fragments. */
 const FRAGMENT: symbol = Symbol.for("holdfast.sql");
 
@@ -154,6 +149,8 @@ function paramOf(param: unknown, numbers: Numbers): string {
 const MAX_ARRAY_DEPTH = 24;
 
 function writtenOf(param: unknown, depth: number, numbers: Numbers): string {
+  // The same texts as below, without a call of `JSON.stringify`.
+  if (typeof param === "boolean" || Number.isFinite(param) && param !== 0) return String(param);
   if (Array.isArray(param)) {
     if (depth > MAX_ARRAY_DEPTH) throw new RangeError("The array is too deep");
     return JSON.stringify(Array.from(param, (one) => writtenOf(one, depth + 1, numbers)));
@@ -237,16 +234,28 @@ function tagged(tag: string, is: Json): Json {
   return { $holdfast: tag, is };
 }
 
-const SEEDS = [0x9e3779b9, 0x85ebca6b, 0xc2b2ae35, 0x27d4eb2f] as const;
-
-/** FNV-1a over UTF-16 units, with the finalizer of MurmurHash3. */
-function hash(text: string, seed: number): string {
-  let h = seed ^ text.length;
-  for (let at = 0; at < text.length; at++) {
-    h = Math.imul(h ^ text.charCodeAt(at), 0x01000193);
-    h ^= h >>> 15;
+/** 32 hexadecimal digits: four times FNV-1a over UTF-16 units, each with its own seed and the finalizer of MurmurHash3. */
+export function digestV1(text: string): string {
+  const { length } = text;
+  let a = 0x9e3779b9 ^ length, b = 0x85ebca6b ^ length;
+  let c = 0xc2b2ae35 ^ length, d = 0x27d4eb2f ^ length;
+  for (let at = 0; at < length; at++) {
+    const code = text.charCodeAt(at);
+    a = mixed(a, code);
+    b = mixed(b, code);
+    c = mixed(c, code);
+    d = mixed(d, code);
   }
-  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
+  return [a, b, c, d].map(finalDigits).join("");
+}
+
+function mixed(hash: number, code: number): number {
+  const h = Math.imul(hash ^ code, 0x01000193);
+  return h ^ (h >>> 15);
+}
+
+function finalDigits(hash: number): string {
+  let h = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return ((h ^ (h >>> 16)) >>> 0).toString(16).padStart(8, "0");
 }

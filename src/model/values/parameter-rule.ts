@@ -106,11 +106,18 @@ function isPlainData(value: unknown, depth: number): boolean {
   if (value === null) return true;
   if (depth > MAX_PLAIN_DEPTH) return false;
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth + 1)) return false;
+    for (let i = 0; i < value.length; i++) {
+      if (typeof value[i] !== "string" && !isPlainData(value[i], depth + 1)) return false;
+    }
     return true;
   }
-  if (classOf(value) !== Object) return value instanceof ExactNumber || kindOf(value) === "Date";
-  for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
+  // Faster than `classOf`. An object with a key of that name only takes the replacer.
+  if (value.constructor !== Object) return value instanceof ExactNumber || kindOf(value) === "Date";
+  for (const key in value) {
+    const one: unknown = value[key as keyof object];
+    if (typeof one === "string" || typeof one === "number") continue;
+    if (!isPlainData(one, depth + 1)) return false;
+  }
   return !(FRAGMENT in value || Symbol.toStringTag in value);
 }
 
@@ -174,5 +181,5 @@ function refuse(flaw: string | undefined): void {
 
 /** By its tag: the core has no `Date` of its own, and a date from another realm is no instance of this one's. */
 export function hasDateTag(value: object): boolean {
-  return Object.prototype.toString.call(value) === "[object Date]";
+  return kindOf(value) === "Date";
 }

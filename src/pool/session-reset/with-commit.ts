@@ -10,7 +10,7 @@
 
 import type { Answer } from "../../model/result.ts";
 import type { Connection, Step, StepsOutcome } from "../../ports/connector.ts";
-import { tokenize } from "../../statement/lexer.ts";
+import { scan } from "../../statement/lists.ts";
 import type { Span } from "../../statement/span.ts";
 import { splitStatements } from "../../statement/statements.ts";
 import { stepOf, transactionCommand } from "../../statement/transaction-control.ts";
@@ -66,7 +66,7 @@ export function commitOf(connection: Connection, { kind, steps }: RunRequest): C
 }
 
 function onlyStatementOf(text: string): Span | undefined {
-  const spans = splitStatements(tokenize(text, "postgres").tokens, "postgres");
+  const spans = splitStatements(scan(text, "postgres").tokens, "postgres");
   return spans.length === 1 ? spans[0] : undefined;
 }
 

@@ -105,7 +105,8 @@ const MAY_CHANGE =
 
 /** A quick filter. Within a single query, the SET of an UPDATE or the END of a CASE may begin a line. */
 function mayChange(text: string): boolean {
-  if (!MAY_CHANGE.test(text)) return false;
-  return !beginsQueryOrWrite(firstWord(text, "postgres")) ||
-    /;\s*\S|set_config|pg_settings/i.test(text);
+  const isPlain = beginsQueryOrWrite(firstWord(text, "postgres")) &&
+    !(text.includes(";") && /;\s*\S/.test(text)) &&
+    !(text.includes("_") && /set_config|pg_settings/i.test(text));
+  return !isPlain && MAY_CHANGE.test(text);
 }

@@ -8,7 +8,7 @@ import { tokenize } from "../../../src/statement/lexer.ts";
 import { statement } from "./grammar.ts";
 
 const textsOf = (text: string): string[] =>
-  tokenize(text, "postgres", (all, at) => skipElements(all, at, { highest: 0, marks: [] })).tokens
+  tokenize(text, "postgres", skipElements).tokens
     .map(({ start, end }) => text.slice(start, end));
 
 test.each([
@@ -21,6 +21,14 @@ test.each([
   ["(1, (2, (3, 4)), (5), (6, g()), 7)", "( 1 , ( 2 , ( 3 , 4 ) ) , ( 6 , g ( ) ) , 7 )"],
 ])("%s is read as %s", (text, read) => {
   expect(textsOf(text).join(" ")).toBe(read);
+});
+
+test.each([
+  ["values", `in (0${", 1".repeat(2_000_000)})`, 6],
+  ["rows", `values (0)${",(1, 'a')".repeat(500_000)}`, 10],
+  ["values in one row", `values (0), (0${", 1".repeat(2_000_000)}), (0)`, 14],
+])("a list of very many %s takes a few tokens", (_, text, count) => {
+  expect(textsOf(text)).toHaveLength(count);
 });
 
 const element = fc.constantFrom(

@@ -1,7 +1,12 @@
 /** What is kept of texts when there are more of them than fit. */
 
 import { expect, test } from "vitest";
-import { MAX_CACHED_TEXT, TextCache, weightOf } from "../../../src/model/text-cache.ts";
+import {
+  MAX_CACHED_WEIGHT,
+  MAX_USUAL_TEXT,
+  TextCache,
+  weightOf,
+} from "../../../src/model/text-cache.ts";
 import { createPlans, learnWrite, planFor } from "../../../src/statement/statement-cache.ts";
 
 function after(count: number) {
@@ -18,10 +23,32 @@ test("TextCache keeps entries that are read, and evicts the rest within two gene
     cache.set(String(n), n);
     expect([cache.get("hot"), cache.get(String(n - 25))]).toEqual([-1, undefined]);
   }
-  const long = "x".repeat(MAX_CACHED_TEXT + 1);
+  const long = "x".repeat(MAX_CACHED_WEIGHT + 1);
   cache.set(long, 1);
   cache.delete("hot");
   expect([long, "hot", "199"].map((text) => cache.get(text))).toEqual([undefined, undefined, 199]);
+});
+
+test("TextCache keeps the newest bulky texts within a limit, and they displace no other text", () => {
+  const cache = new TextCache<number>(10 * weightOf("000"));
+  const bulky = ["a", "b", "c", "d", "e"].map((one) => one.repeat(MAX_CACHED_WEIGHT / 3));
+  cache.set("short", -1);
+  bulky.forEach((text, at) => cache.set(text, at));
+  expect(["short", ...bulky].map((text) => cache.get(text)))
+    .toEqual([-1, undefined, undefined, 2, 3, 4]);
+  cache.delete(bulky[2]!);
+  expect(cache.get(bulky[2]!)).toBeUndefined();
+  cache.clear();
+  expect(cache.get(bulky[4]!)).toBeUndefined();
+});
+
+test("a bulky statement is cached on its second use, also among others", () => {
+  const { plan } = after(0);
+  const insert = (table: string) =>
+    `insert into ${table} values (1)${", (2)".repeat(MAX_USUAL_TEXT / 4)}`;
+  const plans = ["a", "b", "a", "b", "a"].map((table) => plan(insert(table)));
+  expect(plans.map(({ isOneOff }) => isOneOff)).toEqual([true, true, false, false, false]);
+  expect(plans[4]).toBe(plans[2]);
 });
 
 test("after thousands of distinct statements, a new statement is cached on its second use", () => {

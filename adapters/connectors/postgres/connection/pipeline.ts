@@ -417,6 +417,7 @@ export class Pipeline {
     }
     const request = this.#request;
     this.#isAnswering = true;
+    if (step.isAtFirstRow) return void (step.isAtFirstRow = false);
     if (request?.sharesSync) {
       if (tag === "BEGIN") return;
       if (tag === "COMMIT") return this.#ready("idle");

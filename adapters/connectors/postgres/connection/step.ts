@@ -56,6 +56,8 @@ export const COMMAND: RunOptions = {
   hasNoDates: true,
 };
 
+const NONE: readonly number[] = [];
+
 /**
  * One statement and its response. This is a class for speed: if many objects from one object literal stay alive, V8
  * allocates later ones in the old generation (pretenuring), where collecting them costs more.
@@ -96,6 +98,8 @@ export class Step implements RowSource {
   followsClose = false;
   /** The number of internal commands before the step's Bind whose responses are pending. */
   commandsAhead = 0;
+  /** Whether an Execute for its first row is pending, which another one follows. */
+  isAtFirstRow = false;
   /** Whether the last internal command before the Bind queries `extra_float_digits`, for decoding binary floats. */
   asksFloatDigits = false;
   /** The result of the last command. `earlier` holds the other results of a multi-command query. */
@@ -126,6 +130,16 @@ export class Step implements RowSource {
   get needsColumnTypes(): boolean {
     const { raw, values, transfer } = this.options;
     return raw !== true || values !== undefined && transfer === undefined;
+  }
+
+  /** Whether its rows go to a sink while they arrive. The types of its columns then have to be known in advance. */
+  get isStreamed(): boolean {
+    return this.options.transfer?.kind === "rows";
+  }
+
+  /** For a step that `isStreamed`, the user-defined types of its columns that are not looked up yet. */
+  get unknownColumnTypes(): readonly number[] {
+    return this.isStreamed && this.needsColumnTypes && this.source.decoder?.unknownTypes || NONE;
   }
 
   get hasAnswered(): boolean {

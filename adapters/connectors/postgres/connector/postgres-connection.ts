@@ -24,7 +24,7 @@ import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
 import { runOnHeldSession } from "../connection/statements/held-session.ts";
-import { continuePortal } from "../connection/statements/portal.ts";
+import { continuePortal, FetchStep } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { Run } from "../connection/statements/run.ts";
@@ -377,7 +377,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   /** Throws a `Failure` if the step cannot be sent: the connection is closed or busy, or the input is invalid. */
   #step(text: string, params: readonly unknown[], options: port.RunOptions): Step {
     const mustBypass = this.#sender.isCached && options.mayBeOld !== true;
-    const step = new Step(mustBypass ? uncacheable(text) : text, params, options);
+    const step = options.transfer?.kind === "rows"
+      ? new FetchStep(this.#pipeline, options.transfer.sink, { text, params }, options)
+      : new Step(mustBypass ? uncacheable(text) : text, params, options);
     const { state, last, endedBy } = this.#pipeline;
     // `startup` is allowed for the statements that `ConnectOptions.sendEarly` pipelines with the login.
     if (state !== "open" && state !== "startup") throw alreadyEndedFailure(endedBy);

@@ -53,10 +53,11 @@ export class Statement {
     };
     // None is sent. A wrong number of them is for the server to refuse, as with the driver.
     const list: readonly unknown[] = Array.isArray(values) ? values : [];
-    this.#params = Array.from(
-      { length: placeholders.expected ?? 0 },
-      (_, at) => typeof list[at] === "object" ? null : list[at] ?? null,
-    );
+    const params = new Array<unknown>(placeholders.expected ?? 0);
+    for (let at = 0; at < params.length; at++) {
+      params[at] = typeof list[at] === "object" ? null : list[at] ?? null;
+    }
+    this.#params = params;
   }
 
   /** Whether it may begin a transaction, or is one that holdfast refuses outside a session of its own. */

@@ -9,7 +9,12 @@ import { BINARY_FORMAT, PROTOCOL_3_0, SSL_REQUEST_CODE, TEXT_FORMAT } from "./co
 import { MAX_KEPT_BYTES, MEASURED_FROM, SHORT_TEXT, SLAB_BYTES } from "./limits.ts";
 
 /** An encoded parameter: a string, a positive 32-bit integer, bytes for the binary format, or NULL. */
-export type BindValue = string | number | Uint8Array | null;
+export type EncodedValue = string | number | Uint8Array | null;
+/** Or a valid `Date`, as a `timestamptz` in the binary format. */
+export type BindValue = EncodedValue | Date;
+
+/** The epoch of PostgreSQL's binary timestamps. */
+const YEAR_2000 = 946_684_800_000;
 
 const EMPTY: Buffer = Buffer.alloc(0);
 const NONE: readonly number[] = [];
@@ -87,7 +92,7 @@ export class MessageWriter {
     return this.#ofString("D", kind + name);
   }
 
-  /** Bind of a statement to a portal. Only bytes are sent in the binary format. `results`: the columns' formats. */
+  /** Bind of a statement to a portal. Only bytes and dates are sent in the binary format. `results`: the columns' formats. */
   bind(
     name: string,
     values: readonly BindValue[],
@@ -102,7 +107,7 @@ export class MessageWriter {
         size += size > MAX_KEPT_BYTES ? Buffer.byteLength(value) : roomFor(value);
       }
       if (typeof value !== "object" || value === null) continue;
-      size += value.length;
+      if (value instanceof Uint8Array) size += value.length;
       formats = values.length;
     }
     let at = this.#begin("B", size);
@@ -202,12 +207,18 @@ function putValue(bytes: Buffer, at: number, value: BindValue): number {
     for (let power = 1; power <= value; power *= 10) to++;
     // `| 0` first: Bun may hold the number as a double, and its `%` is much slower then.
     for (let rest = value | 0, i = to; rest > 0; rest = rest / 10 | 0) bytes[--i] = 48 + rest % 10;
-  } else {
+  } else if (value instanceof Uint8Array) {
     bytes.set(value, to);
     to += value.length;
-  }
+  } else to = putInstant(bytes, to, value.getTime() - YEAR_2000);
   putInt32(bytes, at, to - at - 4);
   return to;
+}
+
+/** Writes 64 bits of microseconds, more than a double holds. 2^29 ms are 125 times 2^32 µs. */
+function putInstant(bytes: Buffer, at: number, ms: number): number {
+  const periods = Math.floor(ms / 2 ** 29), rest = (ms - periods * 2 ** 29) * 1_000;
+  return putInt32(bytes, putInt32(bytes, at, periods * 125 + Math.floor(rest / 2 ** 32)), rest | 0);
 }
 
 function putString(bytes: Buffer, at: number, text: string): number {

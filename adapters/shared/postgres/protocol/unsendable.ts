@@ -21,7 +21,10 @@ export function textProblem(text: string): Failure | undefined {
 export function parameterProblem(params: readonly unknown[]): Failure | undefined {
   for (let i = 0; i < params.length; i++) {
     const value = params[i];
-    if (typeof value === "number" || (typeof value === "string" && value.isWellFormed())) continue;
+    const isPlain = typeof value === "string"
+      ? value.isWellFormed()
+      : typeof value === "number" || typeof value === "boolean" || value instanceof Date;
+    if (isPlain) continue;
     const flaw = flawOf(value);
     if (flaw !== undefined) return flawFailure(`Parameter ${i + 1}`, flaw);
   }

@@ -31,14 +31,14 @@ export function assignedWords(tokens: readonly string[]): ReadonlySet<number> {
   const found = new Set<number>();
   const outer: NestingLevel[] = [];
   let level: NestingLevel = { clause: "none" };
-  for (const [i, token] of tokens.entries()) {
-    const before = tokens[i - 1] ?? "";
+  for (let i = 0; i < tokens.length; i++) {
+    const token = tokens[i] ?? "", before = tokens[i - 1] ?? "";
     if (token === "(") {
       outer.push(level);
       level = { clause: opensRow(level, before) ? "row" : "none" };
     } else if (token === ")") {
       level = outer.pop() ?? { clause: "none" };
-    } else if (/^\$\d+$/.test(token)) {
+    } else if (token.length > 1 && token.startsWith("$")) {
       if (isWhole(level, before, tokens[i + 1] ?? "")) found.add(i);
     } else {
       level.clause = clauseAfter(token, level.clause);

@@ -7,6 +7,9 @@
  * @module
  */
 
+import { MAX_USUAL_TEXT } from "../../../../src/model/text-cache.ts";
+
+const SAMPLE_LENGTH = 8_192;
 const STATEMENT_BYTES = 9_000;
 const CHARACTER_BYTES = 2;
 /** For each column of the result. */
@@ -35,7 +38,10 @@ function bytesOf(word: string): number {
 
 /** Without the columns of the result. */
 export function planBytes(text: string): number {
-  const words: readonly string[] = text.match(WORDS) ?? [];
+  // A bulky text is a long list, whose end shows what all of it is like.
+  const sample = text.length > MAX_USUAL_TEXT ? text.slice(-SAMPLE_LENGTH) : text;
+  const words: readonly string[] = sample.match(WORDS) ?? [];
   const ofWords = words.reduce((sum, word) => sum + bytesOf(word.toLowerCase()), 0);
-  return STATEMENT_BYTES + CHARACTER_BYTES * text.length + ofWords;
+  return STATEMENT_BYTES + CHARACTER_BYTES * text.length +
+    (sample === text ? ofWords : Math.round(ofWords * text.length / SAMPLE_LENGTH));
 }

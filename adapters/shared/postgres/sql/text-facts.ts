@@ -4,7 +4,7 @@
  * @module
  */
 
-import { MAX_CACHED_TEXT, TextCache } from "../../../../src/model/text-cache.ts";
+import { MAX_USUAL_TEXT, TextCache } from "../../../../src/model/text-cache.ts";
 import { copyDirections } from "../../../../src/statement/intent/copy.ts";
 import { changesOf } from "../../../../src/statement/session/analyse.ts";
 import type { Argument, SessionChange } from "../../../../src/statement/session/session-use.ts";
@@ -86,7 +86,7 @@ export class TextFacts {
 }
 
 /** Shared by all connections. This cache can be small, because cached statements keep their own `TextFacts`. */
-const known = /* @__PURE__ */ new TextCache<TextFacts>(MAX_CACHED_TEXT);
+const known = /* @__PURE__ */ new TextCache<TextFacts>(MAX_USUAL_TEXT);
 
 export function factsOf(text: string): TextFacts {
   let facts = known.get(text);

@@ -9,7 +9,8 @@ import { jsonOf } from "../../../../src/model/values/parameter-rule.ts";
 import type { UntypedEncoder } from "../types/untyped-parameters.ts";
 import { bytesIn } from "../types/value-text.ts";
 import { withListChecks } from "./in-lists.ts";
-import { tokenize, wordsIn } from "../../../../src/statement/lexer.ts";
+import { firstWord, wordsIn } from "../../../../src/statement/lexer.ts";
+import { scan } from "../../../../src/statement/lists.ts";
 import { wordOf } from "../../../../src/statement/span.ts";
 
 /** `replace` gives what to encode in place of a value. Throws a `TypeError` or a `RangeError` for one that cannot be encoded. */
@@ -40,7 +41,7 @@ export function untypedStatement(
 export function jsonParameters(text: string): ReadonlySet<number> {
   const found = new Set<number>();
   if (!/\bjsonb?\b/i.test(text)) return found;
-  const words = tokenize(text, "postgres").tokens
+  const words = scan(text, "postgres").tokens
     .map((token) => /^jsonb?$/.test(token.text) ? token.text : wordOf(token))
     .join(" ").replace(IN_PARENTHESES, " $1");
   for (const [, short, long] of words.matchAll(JSON_CAST)) found.add(Number(short ?? long) - 1);
@@ -62,9 +63,14 @@ const JSON_CAST =
 /** Functions that take any type. */
 const POLYMORPHIC = /^(?:jsonb?_build_(?:object|array)|to_jsonb?|concat|pg_typeof)$/;
 const ENDS_SELECT_LIST = /^(?:from|where|group|order)$/;
+/** A quick filter, for a statement that is no SELECT. */
+const MAY_LACK_CONTEXT = /_build_|to_json|concat|pg_typeof|interval/i;
 
 /** The indexes of the parameters to which the statement gives no type: `select $1`, `to_json($1)`, `$1 - interval …`. */
 export function withoutContext(statement: string): ReadonlySet<number> {
+  if (firstWord(statement, "postgres") !== "select" && !MAY_LACK_CONTEXT.test(statement)) {
+    return new Set();
+  }
   const words = wordsIn(statement);
   const found: number[] = [];
   // For each level of parentheses, whether its items may have any type.
@@ -81,5 +87,5 @@ export function withoutContext(statement: string): ReadonlySet<number> {
       if (isItem || / [+-] interval$/.test(around)) found.push(Number(word.slice(1)) - 1);
     }
   }
-  return new Set(found.filter(usedOnce(statement)));
+  return new Set(found.length === 0 ? found : found.filter(usedOnce(statement)));
 }

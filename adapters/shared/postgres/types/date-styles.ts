@@ -16,6 +16,8 @@ export interface OutputSettings {
   readonly timeZone: TimeZone;
   /** The session's `extra_float_digits` when the driver last queried it (see `rows/float-digits.ts`). */
   readonly extraFloatDigits?: number;
+  /** Whether the server is PostgreSQL itself, which has the binary format. */
+  readonly allowsBinary?: boolean;
 }
 
 const TIME = String.raw`(?<time>\d\d:\d\d:\d\d(?:\.\d+)?)`;

@@ -11,6 +11,9 @@ const ISO =
 const DAYS_UNTIL_1970 = 719_469;
 const DAYS_IN_400_YEARS = 146_097;
 export const DAY_MS = 86_400_000;
+const YEAR_1000 = -30_610_224_000_000, YEAR_10000 = 253_402_300_800_000;
+/** The last offset with seconds, that of Africa/Monrovia, ended in 1972 (IANA's time zone database). */
+const YEAR_1973 = 94_694_400_000;
 
 /** Gives the `Date` of a wall-clock time in some zone, from the days since 1970 and the milliseconds of the day. */
 export type WallClock = (days: number, ms: number) => Date;
@@ -90,12 +93,22 @@ export function offsetMs(offset: string): number {
   return (offset.startsWith("-") ? -1000 : 1000) * (hours * 3600 + minutes * 60 + seconds);
 }
 
-/** The reverse of `offsetMs`. ISO 8601 has no seconds in an offset; only local mean times need them. */
+/** The reverse of `offsetMs`. */
 export function offsetText(ms: number): string {
-  const pair = (value: number): string => String(Math.floor(value)).padStart(2, "0");
-  const seconds = Math.abs(ms) / 1000;
-  const text = `${ms < 0 ? "-" : "+"}${pair(seconds / 3600)}:${pair(seconds / 60 % 60)}`;
-  return seconds % 60 === 0 ? text : `${text}:${pair(seconds % 60)}`;
+  return (ms < 0 ? "-" : "+") + offsetDigits(Math.abs(ms) / 1_000);
+}
+
+/** ISO 8601 has no seconds in an offset; only local mean times need them. */
+function offsetDigits(seconds: number): string {
+  const hours = seconds / 3_600, minutes = seconds / 60 % 60;
+  const text = String.fromCharCode(
+    digit(hours / 10),
+    digit(hours),
+    58,
+    digit(minutes / 10),
+    digit(minutes),
+  );
+  return seconds % 60 === 0 ? text : `${text}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
 }
 
 /**
@@ -103,27 +116,38 @@ export function offsetText(ms: number): string {
  * Throws for an invalid `Date`.
  */
 export function writeInstant(date: Date): string {
-  const year = date.getUTCFullYear();
-  if (year >= 1_000 && year < 10_000) return isoString(date, year);
-  const text = date.toISOString();
-  if (year > 0 && year < 10_000) return text;
+  const time = date.getTime();
+  if (time >= YEAR_1000 && time < YEAR_10000) return isoString(time, 90 /* Z */);
+  const year = date.getUTCFullYear(), text = date.toISOString();
   const written = String(year > 0 ? year : 1 - year).padStart(4, "0") + text.slice(-20);
   return year > 0 ? written : `${written} BC`;
 }
 
-/** Equivalent to `toISOString`, which takes three times as long in V8 because it uses `snprintf`. */
-function isoString(date: Date, year: number): string {
-  const digit = (value: number): number => 48 + (value | 0) % 10;
-  const month = date.getUTCMonth() + 1, day = date.getUTCDate();
-  const ms = date.getTime() - Math.floor(date.getTime() / DAY_MS) * DAY_MS | 0;
+/**
+ * As `toISOString`, which takes several times as long in V8 because it uses `snprintf`, with `last` in place of the Z. It
+ * reverses `daysOf`, by Howard Hinnant's "chrono-Compatible Low-Level Date Algorithms".
+ */
+function isoString(time: number, last: number): string {
+  const epochDays = Math.floor(time / DAY_MS), ms = time - epochDays * DAY_MS | 0;
+  const days = epochDays + DAYS_UNTIL_1970 - 1 | 0, inCycle = days % DAYS_IN_400_YEARS;
+  const leapDays = (inCycle / 1_460 | 0) - (inCycle / 36_524 | 0) + (inCycle / 146_096 | 0);
+  const years = (inCycle - leapDays) / 365 | 0;
+  const sinceMarch = inCycle - 365 * years - (years >> 2) + (years / 100 | 0);
+  const months = (5 * sinceMarch + 2) / 153 | 0, month = (months + 2) % 12 + 1;
+  const year = (days / DAYS_IN_400_YEARS | 0) * 400 + years + (month > 2 ? 0 : 1);
+  const day = sinceMarch - ((153 * months + 2) / 5 | 0) + 1;
   const hour = ms / 3_600_000 | 0, minute = (ms / 60_000 | 0) % 60, second = (ms / 1_000 | 0) % 60;
   // deno-fmt-ignore
   return String.fromCharCode(
     digit(year / 1_000), digit(year / 100), digit(year / 10), digit(year), 45, // -
     digit(month / 10), digit(month), 45, digit(day / 10), digit(day), 84, // T
     digit(hour / 10), digit(hour), 58, digit(minute / 10), digit(minute), 58, // :
-    digit(second / 10), digit(second), 46, digit(ms / 100), digit(ms / 10), digit(ms), 90, // Z
+    digit(second / 10), digit(second), 46, digit(ms / 100), digit(ms / 10), digit(ms), last,
   );
+}
+
+function digit(value: number): number {
+  return 48 + (value | 0) % 10;
 }
 
 /**
@@ -131,6 +155,7 @@ function isoString(date: Date, year: number): string {
  * local time and ignores the offset.
  */
 export function writeDate(date: Date): string {
+  if (date.getTime() >= YEAR_1973) return writeAt(date, date.getTimezoneOffset() * -60_000);
   // `getTimezoneOffset` has no seconds.
   const local = new Date(0);
   local.setUTCFullYear(date.getFullYear(), date.getMonth(), date.getDate());
@@ -140,5 +165,9 @@ export function writeDate(date: Date): string {
 
 /** Formats a `Date` as the time of a zone that is `offset` milliseconds ahead of UTC. Throws for an invalid `Date`. */
 export function writeAt(date: Date, offset: number): string {
-  return writeInstant(new Date(date.getTime() + offset)).replace("Z", offsetText(offset));
+  const time = date.getTime() + offset;
+  if (time >= YEAR_1000 && time < YEAR_10000) {
+    return isoString(time, offset < 0 ? 45 : 43) + offsetDigits(Math.abs(offset) / 1_000);
+  }
+  return writeInstant(new Date(time)).replace("Z", offsetText(offset));
 }

@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import { isPackedColumn } from "../../../../src/model/values/packed-column.ts";
 import { isHexText } from "../../web/hex.ts";
-import type { BindValue } from "../protocol/frontend.ts";
+import type { EncodedValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";
 import { localDate, utcDate, type WallClock, writeInstant } from "./dates.ts";
@@ -21,6 +21,7 @@ import {
   zoneOfOption,
 } from "./timestamp-zone.ts";
 import {
+  BOOL,
   BYTEA,
   DATE,
   DATE_TYPES,
@@ -169,19 +170,20 @@ export class TypeMap {
   }
 
   /** Encodes a parameter for `type` (0 if unknown). Must be called in parameter order. Throws if a codec throws. */
-  encode(given: unknown, type: number): BindValue {
+  encode(given: unknown, type: number): EncodedValue {
     // A fast path for the most frequent values. The rest is in `#convert`, so that this method is small enough to
     // inline.
     const isAsGiven = typeof given === "string"
       ? type === 25 || type === 1043 // text, varchar
       : typeof given === "number" && given > 0 && (given | 0) === given && isInteger(type);
-    if (!isAsGiven || !this.isBuiltIn(type)) return this.#convert(given, type);
+    const isBoolean = type === BOOL && typeof given === "boolean";
+    if (!(isAsGiven || isBoolean) || !this.isBuiltIn(type)) return this.#convert(given, type);
     this.#previousType = type;
-    return given as BindValue;
+    return isBoolean ? (given ? "t" : "f") : given as EncodedValue;
   }
 
   /** As `encode`, but the format is asked first. */
-  encodeIn(format: ValueFormat | undefined, given: unknown, type: number): BindValue {
+  encodeIn(format: ValueFormat | undefined, given: unknown, type: number): EncodedValue {
     if (format === undefined) return this.encode(given, type);
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType, format);
     this.#previousType = type;
@@ -190,7 +192,7 @@ export class TypeMap {
     return format.encode(given, base, type, this.parameterZone.name) ?? this.encode(given, type);
   }
 
-  #convert(given: unknown, type: number): BindValue {
+  #convert(given: unknown, type: number): EncodedValue {
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType);
     this.#previousType = type;
     if (given instanceof UndeclaredTime) return this.#encodeTime(given, type);
@@ -220,7 +222,7 @@ export class TypeMap {
     return typeof value === "string" && isJson(type) && this.isBuiltIn(type);
   }
 
-  #encodeTime(time: UndeclaredTime, type: number, format?: ValueFormat): BindValue {
+  #encodeTime(time: UndeclaredTime, type: number, format?: ValueFormat): EncodedValue {
     const { base } = this.ownTypes.resolve(type);
     return DATE_TYPES.includes(base)
       ? time.textFor(base, this.parameterZone)

@@ -5,8 +5,9 @@ import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
 import { remote } from "../../../../adapters/connectors/remote/mod.ts";
 import { pooled } from "../../../../adapters/integrations/cloudflare/pool/pooled.ts";
 import { copyFrom, copyTo } from "../../../../adapters/integrations/copy/mod.ts";
-import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
-import { createHoldfast, type Row, sql } from "../../../../mod.ts";
+import { connect, postgres } from "../../../../adapters/connectors/postgres/mod.ts";
+import { countRoundTrips } from "../../../system/workerd/round-trips.ts";
+import { createHoldfast, type Holdfast, type Row, sql } from "../../../../mod.ts";
 import * as core from "../../../../src/entries/core.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { collect, ENDLESS, skip, TransferServers, WAYS } from "./transfer-servers.ts";
@@ -18,7 +19,9 @@ const ids = (length: number): Row[] => Array.from({ length }, (_, at) => ({ id: 
 describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
   const servers = new TransferServers(
     `create type mood as enum ('sad', 'so so'); create sequence produced;
-    create function add_one() returns int language sql as 'insert into t values (1) returning id'`,
+    create function add_one() returns int language sql as 'insert into t values (1) returning id';
+    create function keep(int) returns int language sql as 'insert into t values ($1) returning id';
+    create view writing as select keep(n) as id from generate_series(1, 50) n`,
   );
 
   describe.each(WAYS)("%s", (way) => {
@@ -81,6 +84,74 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
         }
         await collect(on.stream(INSERT));
         expect((await db.query("delete from t")).rowsAffected).toBe(50);
+      }
+    });
+
+    test("of a read that writes through a view commits once, and not after a break", async () => {
+      const text = "select id from writing";
+      for (
+        const open of [
+          (db) => db.stream(text),
+          (db) => copyTo(db, `copy (${text}) to stdout`),
+        ] as ((db: Holdfast) => AsyncIterable<unknown>)[]
+      ) {
+        await using db = servers.open(way);
+        // The first run is refused as a read, and the second is known to write.
+        for (let run = 0; run < 2; run++) {
+          await collect(open(db));
+          expect((await db.query("delete from t")).rowsAffected).toBe(50);
+        }
+      }
+      await using db = servers.open(way);
+      for (let run = 0; run < 2; run++) {
+        for await (const _ of db.stream(text)) break;
+        expect(await servers.count()).toBe(0);
+      }
+    });
+
+    test("of a read takes one round trip, and two while its columns are unknown", async () => {
+      await using trips = await countRoundTrips(servers.portOf(way));
+      await using db = connect(trips.via(servers.urlOf(way)), {
+        pool: { max: 1 },
+        probe: { doubtAfterMs: 60_000, intervalMs: 600_000 },
+      });
+      await db.query("select 1");
+      const tripsOf = async (source: AsyncIterable<unknown>): Promise<number> => {
+        trips.count = 0;
+        expect(await collect(source)).not.toEqual([]);
+        return trips.count;
+      };
+      expect(await tripsOf(db.stream(SERIES, [3]))).toBe(2);
+      // PgBouncer is asked once whether it keeps prepared statements.
+      await tripsOf(db.stream(SERIES, [3]));
+      expect(await tripsOf(db.stream(SERIES, [5_000]))).toBe(1);
+      expect(await tripsOf(copyTo(db, "copy (select 1) to stdout"))).toBe(1);
+    });
+
+    test("of a read follows a column that gets a new type", async () => {
+      await using db = servers.open(way, { pool: { max: 1 } });
+      const { primary } = servers.cluster, name = `changing_${way.toLowerCase()}`;
+      await primary.migrate(`create table ${name} as select '{a}' as v`);
+      const rows = () => collect(db.stream(`select v from ${name}`));
+      for (let run = 0; run < 3; run++) expect(await rows()).toEqual([{ v: "{a}" }]);
+      for (const type of ["first", "second"].map((one) => `${name}_${one}`)) {
+        await primary.migrate(
+          `create type ${type} as enum ('a'); alter table ${name} alter v type ${type}[] using v::text::${type}[]`,
+        );
+        expect(await rows()).toEqual([{ v: ["a"] }]);
+      }
+      expect(db.stats().endpoints[0]).toMatchObject({ window: { failures: 0 } });
+    });
+
+    test("of a read does not see a read-only transaction", async () => {
+      await using db = servers.open(way);
+      for (
+        const text of [
+          "show transaction_read_only",
+          "select current_setting('transaction_read_only')",
+        ]
+      ) {
+        expect(await collect(db.stream(text, [], { rowMode: "array" }))).toEqual([["off"]]);
       }
     });
 

@@ -59,6 +59,14 @@ export class TransferServers {
     return createHoldfast({ endpoints, ...options });
   }
 
+  urlOf(way: string): string {
+    return (way === "PgBouncer" ? this.#pooler! : this.cluster.primary).url();
+  }
+
+  portOf(way: string): number {
+    return Number(new URL(this.urlOf(way)).port);
+  }
+
   async count(from = "from t"): Promise<number> {
     return Number((await this.cluster.primary.query(`select count(*) ${from}`))[0]?.["count"]);
   }

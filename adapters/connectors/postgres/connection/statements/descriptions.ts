@@ -21,11 +21,8 @@ export interface Description {
   /** The types that the values suggest (`typeHint`), and the types that the server resolved. */
   readonly hints: readonly number[];
   readonly types: readonly number[];
-  /**
-   * The numbers of the parameters that are assigned directly to a column. Only set if the server may reformat a value
-   * of one of the types (see `keepsForm`).
-   */
-  readonly columnValues: ReadonlySet<number> | undefined;
+  /** Whether the server has resolved the types, and may reformat a value of one of them (see `keepsForm`). */
+  readonly mayReformat: boolean;
   /** When the statement was described, and the schema version at that time. */
   readonly at: number;
   readonly schema: string;

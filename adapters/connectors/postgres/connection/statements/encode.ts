@@ -8,6 +8,7 @@ import { unencodable } from "../../../../shared/postgres/protocol/failure.ts";
 import type { BindValue } from "../../../../shared/postgres/protocol/frontend.ts";
 import type { TypeMap } from "../../../../shared/postgres/types/type-map.ts";
 import { ARRAY_IN_LIST } from "../../../../shared/postgres/sql/in-lists.ts";
+import { TIMESTAMPTZ } from "../../../../shared/postgres/types/type-oids.ts";
 import type { Step } from "../step.ts";
 import type { Plan } from "./plan.ts";
 
@@ -19,11 +20,13 @@ export function encode(
   types: readonly number[] | undefined = statement?.description.types,
 ): BindValue[] {
   const values = params.slice();
+  const takesDates = !format && !map.isCustom && map.settings.allowsBinary === true;
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
     if (typeof value === "string" ? hasRawStrings : !types && value instanceof Uint8Array) continue;
+    const type = types?.[i] ?? 0;
+    if (type === TIMESTAMPTZ && takesDates && isValidDate(value)) continue;
     try {
-      const type = types?.[i] ?? 0;
       if (typeof value === "object" && map.joinsArray(value, type) && facts.listItems.has(i)) {
         throw new TypeError(ARRAY_IN_LIST);
       }
@@ -34,4 +37,8 @@ export function encode(
     }
   }
   return values as BindValue[]; // the loop leaves only bind values
+}
+
+function isValidDate(value: unknown): boolean {
+  return value instanceof Date && !Number.isNaN(value.getTime());
 }

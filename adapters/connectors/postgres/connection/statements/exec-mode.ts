@@ -71,7 +71,8 @@ export function planStep(
     ? new Plan("unnamed", "certain", statement, statement.description.types)
     : choose(step, context, risk);
   if (
-    !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
+    !isDescribed && plan.statement &&
+    (needsLookup(step, plan.statement, context, risk !== "none") || lacksColumns(step, plan))
   ) {
     // `Run` looks up the types that a Describe reports.
     const fresh = withoutTypes(step, plan.statement.key, context, "none");
@@ -79,6 +80,7 @@ export function planStep(
   }
   if (plan.facts.copiesToClient && !step.options.transfer) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
+  else if (step.isStreamed) step.values = [];
   else {
     const checked = context.isHyperdrive
       ? asTrial(step, plan, untypedValues(step, plan.declared), context)
@@ -105,6 +107,11 @@ function prepareDates(step: Step, context: PlanningContext): void {
   step.given ??= { text, params };
   step.text = changed.text;
   step.params = changed.params;
+}
+
+/** Whether the columns of a stream may have a type that is not looked up yet. Nor can a stream run on a guess. */
+function lacksColumns({ isStreamed }: Step, { basis, statement }: Plan): boolean {
+  return isStreamed && (basis !== "remembered" || !!statement?.decoder?.unknownTypes.length);
 }
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
@@ -321,7 +328,7 @@ function withoutTypes(
     facts,
     hints,
     types: declared,
-    columnValues: undefined,
+    mayReformat: false,
     at: now,
     schema: schemaVersion(),
   };

@@ -77,7 +77,7 @@ const DEPENDS_ON_TYPE =
  * the columns have changed. `raw`: strings are sent unchanged. `isUtc`: the session's time zone is UTC.
  */
 export function areTypesStable(
-  { types, columnValues }: Description,
+  { types, mayReformat, facts }: Description,
   params: readonly unknown[],
   raw: boolean,
   isUtc: boolean,
@@ -87,20 +87,20 @@ export function areTypesStable(
     if (type === TEXT || type === VARCHAR) continue;
     const value = unwrapped(params[i]);
     if (!isStable(value, type, isUtc)) return false;
-    if (columnValues?.has(i + 1) === true && changesForm(value, type, raw)) return false;
+    if (mayReformat && changesForm(value, type, raw) && facts.columnValues.has(i + 1)) return false;
   }
   return true;
 }
 
 /** The types to declare for values encoded by a cached description, or `undefined` if a Describe is needed. */
 export function declaredTypes(
-  { types, columnValues }: Description,
+  { types, mayReformat, facts }: Description,
   params: readonly unknown[],
   raw: boolean,
 ): readonly number[] | undefined {
   const declared = params.map((value, i) => {
     // Leave bytes undeclared, so that a column that has become text reads them as text.
-    const isFree = types[i] === BYTEA && columnValues?.has(i + 1) === true;
+    const isFree = types[i] === BYTEA && mayReformat && facts.columnValues.has(i + 1);
     return isFree ? 0 : declaredFor(value, types[i] ?? 0, raw);
   });
   return declared.every((type) => type !== undefined) ? declared : undefined;
@@ -159,9 +159,9 @@ export function keepsForm(type: number): boolean {
 
 /** Whether the value's text could change by being parsed as this type and cast to `text`. */
 function changesForm(value: unknown, type: number, raw: boolean): boolean {
-  if (value === null || keepsForm(type)) return false;
   if (isJson(type)) return typeof value === "string" && !raw;
   if (type === BOOL) return typeof value === "string" && value !== "true" && value !== "false";
+  if (value === null || keepsForm(type)) return false;
   return type !== TIME || typeof value !== "string" || !CLOCK.test(value);
 }
 

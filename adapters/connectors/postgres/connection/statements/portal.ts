@@ -1,5 +1,6 @@
 /**
- * Fetches from a portal that an earlier statement opened. Inside a transaction, a named portal survives a Sync.
+ * The rows of a stream: those of a statement, or of a portal that an earlier statement opened. Inside a transaction, a
+ * named portal survives a Sync.
  *
  * @module
  */
@@ -7,6 +8,7 @@
 import type { Buffer } from "node:buffer";
 import { Failure } from "../../../../../src/model/failure.ts";
 import type { Answer, Row, ServerWarning } from "../../../../../src/model/result.ts";
+import type { BoundText } from "../../../../../src/model/transaction.ts";
 import type { Sink, Transfer } from "../../../../../src/model/transfer.ts";
 import type { RunOptions } from "../../../../../src/ports/connector.ts";
 import { int32At } from "../../../../shared/postgres/protocol/backend.ts";
@@ -20,10 +22,10 @@ import type { Pipeline } from "../pipeline.ts";
 import { Step } from "../step.ts";
 
 /**
- * One fetch from a portal, which passes its rows to a sink. Rows stay undecoded until the sink has room: decoded
+ * A statement or a fetch from a portal, which passes its rows to a sink. Rows stay undecoded until the sink has room: decoded
  * objects for a whole socket read would survive garbage collections and grow the heap.
  */
-class FetchStep extends Step {
+export class FetchStep extends Step {
   readonly #pipeline: Pipeline;
   readonly #sink: Sink<Row>;
   /** Ranges of undecoded DataRow messages. The socket is paused once they span more than one read. */
@@ -31,13 +33,19 @@ class FetchStep extends Step {
     [];
   #caughtUp: Promise<void> | undefined;
 
-  constructor(pipeline: Pipeline, sink: Sink<Row>, options: RunOptions) {
-    super("", [], options);
+  constructor(
+    pipeline: Pipeline,
+    sink: Sink<Row>,
+    { text, params }: BoundText,
+    options: RunOptions,
+  ) {
+    super(text, params, options);
     this.#pipeline = pipeline;
     this.#sink = sink;
   }
 
   override addRow(chunk: Buffer, at: number, end: number): void {
+    if (this.unknownColumnTypes.length > 0) throw typesChanged();
     const bytes = this.#pipeline.retain(chunk);
     const last = this.#backlog.at(-1);
     if (last?.bytes === bytes && last.end === at) return void (last.end = end);
@@ -81,6 +89,17 @@ class FetchStep extends Step {
   }
 }
 
+/** The catalog cannot be asked while rows arrive, so the stream has to start again. */
+function typesChanged(): Failure {
+  return new Failure({
+    origin: "client",
+    phase: "answering",
+    message: "The types of the stream's columns have changed",
+    connection: "broken",
+    judged: { kind: "disconnected", scope: "client", executed: "unknown" },
+  });
+}
+
 /** Fetches from the portal, or closes it. Closing a portal that no longer exists is not an error. */
 export function continuePortal<R>(
   pipeline: Pipeline,
@@ -93,7 +112,7 @@ export function continuePortal<R>(
     const { name = "", source } = transfer.portal;
     const isFetch = transfer.kind === "fetch";
     const step = isFetch
-      ? new FetchStep(pipeline, transfer.sink, options)
+      ? new FetchStep(pipeline, transfer.sink, { text: "", params: [] }, options)
       : new Step("", [], options);
     step.begin(source as RowSource); // set by `statement-sender.ts` when the portal was opened
     (isFetch ? writes.execute(transfer.maxRows, name) : writes.close(name, "P")).sync();

@@ -171,6 +171,11 @@ export class Run implements Request {
       if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
       if (last.plan.mode === "describe") return this.#sendDescribed(last);
     }
+    this.#advance();
+  }
+
+  /** Goes on after a step that has succeeded. */
+  #advance(): void {
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
   }
@@ -225,7 +230,7 @@ export class Run implements Request {
     const isKept = !failure && (isRight || plan.mode === "explained");
     this.#sender.hasSavepoint = hasSavepoint && isKept;
     if (isRight && failure) return this.#fail(plan, failure);
-    if (isRight) return ++this.next < this.steps.length ? this.send() : this.#finish(undefined);
+    if (isRight) return this.#advance();
     if (isKept) this.#sendDescribed(step);
     else this.#undo(hasSavepoint, () => this.#sendDescribed(step));
   }
@@ -240,7 +245,8 @@ export class Run implements Request {
   }
 
   #unknownTypes(step: Step, mayFail: boolean): number[] {
-    return typesToLookUp(this.#sender.types, step.types ?? [], step, mayFail);
+    const ofParameters = typesToLookUp(this.#sender.types, step.types ?? [], step, mayFail);
+    return [...ofParameters, ...step.unknownColumnTypes];
   }
 
   skipped(): void {
@@ -299,9 +305,7 @@ export class Run implements Request {
   }
 
   #sendDescribed(step: Step): void {
-    if (step.options.watcher?.onlyDescribes) {
-      return ++this.next < this.steps.length ? this.send() : this.#finish(undefined);
-    }
+    if (step.options.watcher?.onlyDescribes) return this.#advance();
     const { ownTypes } = this.#sender.types;
     const unknown = this.#unknownTypes(step, this.#risk() !== "none" && !ownTypes.hasFailedGuess);
     if (unknown.length > 0) {

@@ -257,6 +257,9 @@ export class StatementSender implements PlanningContext {
     writes.bind(name, values, "", results);
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
+    // The server would hold the first row back until it has 8 kB to send.
+    step.isAtFirstRow = step.isStreamed;
+    if (step.isStreamed) writes.execute(1).flushOutput();
     writes.execute(Math.min(limit?.maxFetchRows ?? 0, MAX_ROW_LIMIT));
     if (check) writes.close(name);
   }
@@ -301,8 +304,8 @@ export class StatementSender implements PlanningContext {
     const isConfirmed = plan.basis === "remembered" &&
       types.every((type, i) => type === assumed[i]);
     if (!isConfirmed) {
-      const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
-      statement.description = { facts, hints, types, columnValues, at, schema };
+      const mayReformat = !types.every(keepsForm);
+      statement.description = { facts, hints, types, mayReformat, at, schema };
     }
     if (options.isOneOff === true) return;
     if (!isConfirmed) this.descriptions.add(key, statement.description);

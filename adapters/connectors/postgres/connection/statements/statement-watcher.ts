@@ -141,7 +141,7 @@ function describeInstead(step: Step, { text, params }: BoundText): Plan {
   if (problem) throw problem;
   const hints = params.map(typeHint);
   const facts = new TextFacts(text);
-  const description = { facts, hints, types: hints, columnValues: undefined, at: 0, schema: "" };
+  const description = { facts, hints, types: hints, mayReformat: false, at: 0, schema: "" };
   // Nothing of it is cached.
   Object.assign(step.options, { isOneOff: true });
   step.text = text;
