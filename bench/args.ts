@@ -5,6 +5,7 @@
  */
 
 import { parseArgs } from "node:util";
+import { FEATURES } from "./features/features.ts";
 import { type Runtime, RUNTIMES } from "./runtimes.ts";
 import { SECTIONS } from "./workloads/sections.ts";
 
@@ -15,15 +16,17 @@ export type BenchmarkName =
   | "edge"
   | "worker"
   | "cpu"
+  | "snapshot"
   | "startup"
   | "workloads"
+  | "features"
   | "round-trips"
   | "drop-in"
   | "restart"
   | "failover"
   | "streams";
 
-/** Filters for the benchmarks `workloads` and `streams`. An absent filter selects the default set. */
+/** Filters for the benchmarks `workloads`, `features` and `streams`. An absent filter selects the default set. */
 export interface BenchFilters {
   readonly runtimes?: readonly Runtime[] | undefined;
   readonly sections?: readonly string[] | undefined;
@@ -54,8 +57,10 @@ export const PARTS: readonly BenchmarkName[] = [
   "edge",
   "worker",
   "cpu",
+  "snapshot",
   "startup",
   "workloads",
+  "features",
   "round-trips",
   "drop-in",
   "restart",
@@ -64,7 +69,12 @@ export const PARTS: readonly BenchmarkName[] = [
 ];
 
 const SECTION_IDS = SECTIONS.map(({ id }) => id);
-const WORKLOAD_TITLES = [...new Set(SECTIONS.flatMap(({ workloads }) => workloads))];
+const WORKLOAD_TITLES = [
+  ...new Set([
+    ...SECTIONS.flatMap(({ workloads }) => workloads),
+    ...FEATURES.map(({ title }) => title),
+  ]),
+];
 
 export const HELP: string = `Usage: npm run bench -- [options]
 
@@ -81,11 +91,15 @@ Compares holdfast with its alternatives:
               TLS at 5, 20 and 80 ms, and beside Neon's driver. Also named cold
   cpu         CPU time of the README's Worker (workerd) for a first request, a warm one, and one that waits 14 s for
               a restart, beside pg
+  snapshot    CPU time of a Worker's cold start (workerd), with and without a start-up snapshot: start-up and first
+              read with SCRAM, beside postgres.js and pg. Needs Linux
   startup     time from a cold start to the first row, beside postgres.js: with Node's compile cache, Bun's bytecode,
               and minified by Cloudflare's Vite plugin, which it installs from npm into a temporary folder
   workloads   fifteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle
+  features    CPU time of one operation of each feature at three sizes, beside the driver that a user would otherwise
+              take: Neon, PlanetScale, query builders, the HTTP API, COPY, values, tenants, keys, runtimes. Needs Linux
   round-trips round trips of reads, inserts and a transaction that start together, with TLS and SCRAM, for a new client
               and a warm one: holdfast's three entries beside pg and postgres.js. Needs Linux
   drop-in     holdfast/compat/postgres beside postgres.js 3 with only the import changed: rate and CPU time, on
@@ -100,12 +114,12 @@ Compares holdfast with its alternatives:
 All but core start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their range.
 
   --json          print one JSON object at the end and nothing else
-  --quick         fewer and shorter rounds: a smoke test, too noisy to quote
+  --quick         fewer and shorter rounds: a smoke test, too noisy to quote; features only at the small size
   --only <part>   one of the parts above; may be given several times
   --runtime <r>   workloads and streams: node, deno or bun; may be given several times
   --section <s>   workloads: one of these; may be given several times
                   ${SECTION_IDS.join(", ")}
-  --workload <w>  workloads: a row of their tables, in lower case; may be given several times
+  --workload <w>  workloads and features: a row of their tables, in lower case; may be given several times
   --commit <c>    workloads: measure the holdfast of this commit by today's method
   --help          this text
 

@@ -16,11 +16,13 @@ import { type EdgeEffort, measureEdge } from "./edge/measure.ts";
 import { edgeReport } from "./edge/report.ts";
 import { type FailoverEffort, measureFailover } from "./failover/measure.ts";
 import { failoverReport } from "./failover/report.ts";
+import { type FeaturesEffort, measureFeatures } from "./features/measure.ts";
 import { type BenchReports, benchResult, isComplete, reportLines } from "./report.ts";
 import { measureRestart, type RestartEffort } from "./restart/measure.ts";
 import { measureRoundTrips, type RoundTripsEffort } from "./round-trips/measure.ts";
 import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { slowReport } from "./slow/report.ts";
+import { measureSnapshot, type SnapshotEffort } from "./snapshot/measure.ts";
 import { measureStartup, type StartupEffort } from "./startup/measure.ts";
 import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
 import { measureDistantStarts } from "./worker/distance.ts";
@@ -35,8 +37,10 @@ interface Efforts {
   readonly edge: EdgeEffort;
   readonly worker: WorkerEffort;
   readonly cpu: CpuEffort;
+  readonly snapshot: SnapshotEffort;
   readonly startup: StartupEffort;
   readonly workloads: WorkloadsEffort;
+  readonly features: FeaturesEffort;
   readonly roundTrips: RoundTripsEffort;
   readonly dropIn: DropInEffort;
   readonly restart: RestartEffort;
@@ -51,8 +55,17 @@ const FULL: Efforts = {
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3, distantRounds: 15 },
   cpu: { rounds: 3, warmRequests: 21, downMs: 14_000 },
+  snapshot: { rounds: 5 },
   startup: { rounds: 36 },
   workloads: { rounds: 15, warmUpRatio: 1, turnMs: 200, memoryMs: 400 },
+  features: {
+    turnMs: 50,
+    sizes: [
+      { warmUpOperations: 4_000, warmUpMs: 1_500, rounds: 7 },
+      { warmUpOperations: 30, warmUpMs: 400, rounds: 7 },
+      { warmUpOperations: 1, warmUpMs: 0, rounds: 5 },
+    ],
+  },
   roundTrips: { poolSizes: [10, 1] },
   dropIn: { rounds: 15, warmUpRatio: 1, turnMs: 200 },
   restart: { rounds: 3, upMs: 2_000, downMs: 12_000 },
@@ -65,8 +78,10 @@ const QUICK: Efforts = {
   edge: { rounds: 1, requests: 5, warmUps: 2 },
   worker: { rounds: 3, countedRounds: 1, distantRounds: 1 },
   cpu: { rounds: 1, warmRequests: 1, downMs: 500 },
+  snapshot: { rounds: 1 },
   startup: { rounds: 2 },
   workloads: { rounds: 1, warmUpRatio: 0, turnMs: 30, memoryMs: 30 },
+  features: { turnMs: 0, sizes: [{ warmUpOperations: 0, warmUpMs: 0, rounds: 1 }] },
   roundTrips: { poolSizes: [10] },
   dropIn: { rounds: 1, warmUpRatio: 0, turnMs: 30 },
   restart: { rounds: 1, upMs: 1_000, downMs: 2_000 },
@@ -123,8 +138,10 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<BenchRe
         ),
     ),
     cpu: await when("cpu", () => measureCpu(efforts.cpu)),
+    snapshot: await when("snapshot", () => measureSnapshot(efforts.snapshot)),
     startup: await when("startup", () => measureStartup(efforts.startup)),
     workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
+    features: await when("features", () => measureFeatures(efforts.features, options)),
     roundTrips: await when("round-trips", () => measureRoundTrips(efforts.roundTrips)),
     dropIn: await when("drop-in", () => measureDropIn(efforts.dropIn)),
     restart: await when("restart", () => measureRestart(efforts.restart)),

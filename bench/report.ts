@@ -11,12 +11,16 @@ import type { DropInResult } from "./drop-in/measure.ts";
 import { dropInFigures, dropInLines } from "./drop-in/report.ts";
 import { edgeFigures, edgeLines, type EdgeReport } from "./edge/report.ts";
 import { failoverFigures, failoverLines, type FailoverReport } from "./failover/report.ts";
+import { featuresFigures, featuresLines } from "./features/report.ts";
+import type { FeatureResult } from "./features/summarise.ts";
 import { isMeasured } from "./figure.ts";
 import type { RestartReport } from "./restart/measure.ts";
 import { restartFigures, restartLines } from "./restart/report.ts";
 import type { CaseResult } from "./round-trips/measure.ts";
 import { roundTripsFigures, roundTripsLines } from "./round-trips/report.ts";
 import { slowFigures, slowLines, type SlowReport } from "./slow/report.ts";
+import type { ColdStartResult } from "./snapshot/measure.ts";
+import { snapshotFigures, snapshotLines } from "./snapshot/report.ts";
 import type { StartupReport } from "./startup/measure.ts";
 import { startupLines } from "./startup/report.ts";
 import type { StreamsReport } from "./streams/measure.ts";
@@ -43,8 +47,10 @@ export interface BenchReports {
   readonly edge?: EdgeReport | undefined;
   readonly worker?: WorkerReport | undefined;
   readonly cpu?: CpuReport | undefined;
+  readonly snapshot?: readonly ColdStartResult[] | undefined;
   readonly startup?: StartupReport | undefined;
   readonly workloads?: WorkloadsReport | undefined;
+  readonly features?: readonly FeatureResult[] | undefined;
   readonly roundTrips?: readonly CaseResult[] | undefined;
   readonly dropIn?: readonly DropInResult[] | undefined;
   readonly restart?: RestartReport | undefined;
@@ -71,7 +77,7 @@ export function benchResult(place: BenchMachine, parts: BenchReports): BenchResu
 /** Whether every required figure was measured. */
 export function isComplete(result: BenchResult): boolean {
   const { core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } = result;
-  const { roundTrips, dropIn } = result;
+  const { snapshot, features, roundTrips, dropIn } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -80,8 +86,10 @@ export function isComplete(result: BenchResult): boolean {
     ...(edge === undefined ? [] : edgeFigures(edge)),
     ...(worker === undefined ? [] : workerFigures(worker)),
     ...(cpu === undefined ? [] : cpuFigures(cpu)),
+    ...(snapshot === undefined ? [] : snapshotFigures(snapshot)),
     ...(startup === undefined ? [] : startup.starts.map(({ firstRowMs }) => firstRowMs)),
     ...(workloads === undefined ? [] : workloadsFigures(workloads)),
+    ...(features === undefined ? [] : featuresFigures(features)),
     ...(roundTrips === undefined ? [] : roundTripsFigures(roundTrips)),
     ...(dropIn === undefined ? [] : dropInFigures(dropIn)),
     ...(restart === undefined ? [] : restartFigures(restart)),
@@ -95,7 +103,7 @@ export function isComplete(result: BenchResult): boolean {
 export function reportLines(result: BenchResult): readonly string[] {
   const { place, core, slow, edge, worker, cpu, startup, workloads, restart, failover, streams } =
     result;
-  const { roundTrips, dropIn } = result;
+  const { snapshot, features, roundTrips, dropIn } = result;
   const load = `${place.loadBefore.toFixed(2)} → ${place.loadAfter.toFixed(2)}`;
   return [
     `Node ${place.node}, ${place.cores} × ${place.processor}, load ${load}`,
@@ -104,8 +112,10 @@ export function reportLines(result: BenchResult): readonly string[] {
     ...(edge === undefined ? [] : edgeLines(edge)),
     ...(worker === undefined ? [] : workerLines(worker)),
     ...(cpu === undefined ? [] : cpuLines(cpu)),
+    ...(snapshot === undefined ? [] : snapshotLines(snapshot)),
     ...(startup === undefined ? [] : startupLines(startup)),
     ...(workloads === undefined ? [] : workloadsLines(workloads)),
+    ...(features === undefined ? [] : featuresLines(features)),
     ...(roundTrips === undefined ? [] : roundTripsLines(roundTrips)),
     ...(dropIn === undefined ? [] : dropInLines(dropIn)),
     ...(restart === undefined ? [] : restartLines(restart)),

@@ -9,7 +9,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { build } from "esbuild";
+import { build, type BuildOptions } from "esbuild";
 import { ROOT } from "../../scripts/step.ts";
 
 /** The contestants' programs. Disposal removes them. */
@@ -20,29 +20,32 @@ export interface CompiledProgram extends Disposable {
   readonly worker: URL;
 }
 
+const BUILD_OPTIONS: BuildOptions = {
+  bundle: true,
+  splitting: true,
+  format: "esm",
+  platform: "node",
+  target: "es2022",
+  packages: "external",
+  logLevel: "silent",
+};
+
 /**
  * Compiles into the project's folder, so that each runtime resolves the drivers by its own export conditions.
  *
  * @param commit takes holdfast from that commit, and only the benchmark from the working tree
  */
 export async function compileProgram(commit?: string): Promise<CompiledProgram> {
-  mkdirSync(join(ROOT, ".tmp"), { recursive: true });
-  const outdir = mkdtempSync(join(ROOT, ".tmp", "workloads-"));
+  const outdir = temporaryFolder("workloads-");
   using onFailure = new DisposableStack();
   onFailure.defer(() => rmSync(outdir, { recursive: true }));
   if (commit !== undefined) exportSource(commit, outdir);
   const source = join(commit === undefined ? ROOT : outdir, "bench", "workloads");
   await build({
+    ...BUILD_OPTIONS,
     entryPoints: [join(source, "program.ts")],
     outdir,
-    bundle: true,
-    splitting: true,
-    format: "esm",
-    platform: "node",
-    target: "es2022",
-    packages: "external",
     alias: { "drizzle-orm": "drizzle-orm-1" },
-    logLevel: "silent",
   });
   const files = onFailure.move();
   return {
@@ -50,6 +53,22 @@ export async function compileProgram(commit?: string): Promise<CompiledProgram> 
     worker: pathToFileURL(join(source, "request-worker.ts")),
     [Symbol.dispose]: () => files.dispose(),
   };
+}
+
+/** Compiles the program of the `features` benchmark in the same way, but with the stable version of Drizzle. */
+export async function compileFeatures(): Promise<Omit<CompiledProgram, "worker">> {
+  const outdir = temporaryFolder("features-");
+  using onFailure = new DisposableStack();
+  onFailure.defer(() => rmSync(outdir, { recursive: true }));
+  const entryPoints = [join(ROOT, "bench", "features", "program.ts")];
+  await build({ ...BUILD_OPTIONS, entryPoints, outdir });
+  const files = onFailure.move();
+  return { path: join(outdir, "program.js"), [Symbol.dispose]: () => files.dispose() };
+}
+
+function temporaryFolder(prefix: string): string {
+  mkdirSync(join(ROOT, ".tmp"), { recursive: true });
+  return mkdtempSync(join(ROOT, ".tmp", prefix));
 }
 
 function exportSource(commit: string, folder: string): void {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type BenchCommand, parse } from "../../bench/args.ts";
+import { type BenchCommand, HELP, parse, PARTS } from "../../bench/args.ts";
 
 function message(command: BenchCommand): string {
   return command.kind === "wrong" ? command.message : `not wrong but ${command.kind}`;
@@ -16,8 +16,10 @@ describe("parse()", () => {
         "edge",
         "worker",
         "cpu",
+        "snapshot",
         "startup",
         "workloads",
+        "features",
         "round-trips",
         "drop-in",
         "restart",
@@ -52,6 +54,15 @@ describe("parse()", () => {
   test("--section accepts a known section, and lists the sections for an unknown name", () => {
     expect(parse(["--section", "fsync"])).toMatchObject({ options: { sections: ["fsync"] } });
     expect(message(parse(["--section", "moon"]))).toContain("pgbouncer");
+  });
+
+  test("--workload selects a row of the features by its title in lower case", () => {
+    const options = { workloads: ["COPY out"] };
+    expect(parse(["--workload", "copy out"])).toMatchObject({ options });
+  });
+
+  test("the help describes every benchmark", () => {
+    for (const part of PARTS) expect(HELP).toContain(`\n  ${part} `);
   });
 
   test("-h returns the help even with an invalid --only", () => {
