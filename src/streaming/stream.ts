@@ -1,6 +1,7 @@
 /**
- * The rows of a statement. A session's plain read is sent as one request (`own-connection.ts`), and others use a portal. Its first row comes by itself, as the answer of an ordinary statement: up to there
- * it can be retried, and the driver can ask for the types of its columns.
+ * The rows of a statement. A session's plain read is sent as one request (`own-connection.ts`). Others use a portal, whose
+ * first row comes by itself, as the answer of an ordinary statement: up to there it can be retried, and the driver can ask
+ * for the types of its columns.
  *
  * On a connection of the stream's own the server then sends all others, and waits whenever the socket is not read. On its
  * caller's connection they are fetched in batches, between which other statements can run. Batches also take the place

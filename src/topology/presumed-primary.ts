@@ -2,7 +2,7 @@
  * Where a managed service fails over behind each address, no endpoint can be an old primary. A
  * search for the primary would only cost requests and wake suspended databases. So the first
  * endpoint without a role is presumed to be the primary, and a call that depends on the role checks
- * it (`call/selection/check-role.ts`).
+ * it (`call/selection/check-role.ts`). The same holds for the first read of a lone endpoint in a Worker.
  *
  * @module
  */

@@ -174,12 +174,15 @@ describe.skipIf(whyNoCluster())("on a real server", () => {
     expect(problemOf(error).problem.message).not.toContain("127.0.0.1");
   });
 
-  test("a stream says what ended it", async () => {
+  // A server that waits for room in its socket ends without a message.
+  test.each([
+    ["while it waits for the loop", "generate_series(1, 1000000) as n", "write"],
+    ["while its statement runs", "n, pg_sleep(60 * (n - 1)) from generate_series(1, 2) n", "read"],
+  ] as const)("a stream says what ended it %s", async (_, columns, intent) => {
     await using db = open();
     const read = async (): Promise<void> => {
-      for await (
-        const row of db.stream("select pg_backend_pid() as pid, generate_series(1, 1000000) as n")
-      ) {
+      const text = `select pg_backend_pid() as pid, ${columns}`;
+      for await (const row of db.stream(text, [], { intent })) {
         if (row["n"] === 1) await kill(row["pid"]);
       }
     };
