@@ -28,8 +28,13 @@ export function watchOpening(open: OpenTransaction, answer?: () => Promise<never
   open.intercept = (call) => {
     if (!run.opening.isComplete && call.isLookup !== true) {
       const given = call.fragment ? renderForDigest(call.fragment, open.client) : call;
-      const { text } = open.connection.planOf(given.text === call.text ? call : given).placeholders;
-      run.opening = withStatement(run.opening, { text, params: given.params }, open.client.dialect);
+      const plan = open.connection.planOf(given.text === call.text ? call : given);
+      const { text } = plan.placeholders;
+      // Only the parameters of `set_config` count.
+      const isOfText = run.opening === NO_STATEMENT && !/set_config/i.test(text);
+      run.opening = isOfText && plan.opening ||
+        withStatement(run.opening, { text, params: given.params }, open.client.dialect);
+      if (isOfText) plan.opening = run.opening;
     }
     return run.opening.isComplete ? answer?.() : undefined;
   };

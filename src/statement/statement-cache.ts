@@ -65,6 +65,8 @@ export interface Plan extends SessionAnalysis {
    * database refused it.
    */
   marked?: Marked | "never";
+  /** What it is as the first statement of a transaction with an idempotency key, once that was needed. */
+  opening?: { readonly forms: readonly string[]; readonly isComplete: boolean };
   /** The summary for traces, once a tracer needed it. */
   summary?: string;
 }

@@ -175,10 +175,16 @@ describe.skipIf(whyNoCluster())("on a real server", () => {
   });
 
   // A server that waits for room in its socket ends without a message.
-  test.each([
-    ["while it waits for the loop", "generate_series(1, 1000000) as n", "write"],
-    ["while its statement runs", "n, pg_sleep(60 * (n - 1)) from generate_series(1, 2) n", "read"],
-  ] as const)("a stream says what ended it %s", async (_, columns, intent) => {
+  test.each(
+    [
+      ["while it waits for the loop", "generate_series(1, 1000000) as n", "write"],
+      [
+        "while its statement runs",
+        "n, pg_sleep(60 * (n - 1)) from generate_series(1, 2) n",
+        "read",
+      ],
+    ] as const,
+  )("a stream says what ended it %s", async (_, columns, intent) => {
     await using db = open();
     const read = async (): Promise<void> => {
       const text = `select pg_backend_pid() as pid, ${columns}`;

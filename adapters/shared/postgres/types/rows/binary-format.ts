@@ -63,7 +63,7 @@ export function readInt4(bytes: Buffer, from: number, to: number): number {
 
 function readBytes(bytes: Buffer, from: number, to: number): Buffer {
   const copy = Buffer.allocUnsafe(to - from);
-  copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
+  bytes.copy(copy, 0, from, to);
   return copy;
 }
 
