@@ -111,8 +111,7 @@ function isPlainData(value: unknown, depth: number): boolean {
     }
     return true;
   }
-  // Faster than `classOf`. An object with a key of that name only takes the replacer.
-  if (value.constructor !== Object) return value instanceof ExactNumber || kindOf(value) === "Date";
+  if (classOf(value) !== Object) return value instanceof ExactNumber || kindOf(value) === "Date";
   for (const key in value) {
     const one: unknown = value[key as keyof object];
     if (typeof one === "string" || typeof one === "number") continue;

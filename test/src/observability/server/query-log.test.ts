@@ -60,7 +60,8 @@ describe.skipIf(whyNoCluster())("logQueries", () => {
     ]],
     ["a batch of one", (db) => db.batch([{ text: ONE, params: [1] }]), [SELECT]],
     ["a reserved connection", (db) => db.reserve((it) => it.query(ONE, [1])), [SELECT]],
-    ["a stream", (db) => drain(db.stream(ONE, [1])), [
+    ["a stream of a read", (db) => drain(db.stream(ONE, [1])), [SELECT]],
+    ["a stream of a write", (db) => drain(db.stream(ONE, [1], { intent: "write" })), [
       BEGIN,
       SELECT,
       `on a, fetch: ${ONE} -- [1]`,
@@ -71,11 +72,7 @@ describe.skipIf(whyNoCluster())("logQueries", () => {
       "on a: copy t from stdin",
       COMMIT,
     ]],
-    ["COPY TO", (db) => drain(copyTo(db, "copy t to stdout")), [
-      BEGIN,
-      "on a: copy t to stdout",
-      COMMIT,
-    ]],
+    ["COPY TO", (db) => drain(copyTo(db, "copy t to stdout")), ["on a: copy t to stdout"]],
     ["a retry", (db) => db.execute("select second_try()"), [
       "on a, 2 attempts: select second_try()",
     ]],
