@@ -6,6 +6,7 @@
 
 import type { Secrets } from "../outcomes/redact.ts";
 import type { Answer } from "../model/result.ts";
+import { bytesOf } from "../model/values/size.ts";
 import type { RunText } from "../model/transfer.ts";
 import type { Connection, RunOptions, Step } from "../ports/connector.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -170,4 +171,16 @@ export function sendPipelined(
 /** The attempts that count towards `maxAttempts`. */
 export function countedAttempts({ attempts, reroutes, waits }: Operation): number {
   return attempts - reroutes - waits;
+}
+
+/** The approximate size of the call in bytes, with its parameters down to `depth`. */
+export function sizeOf(
+  { statement, batch }: Pick<Operation, "statement" | "batch">,
+  depth?: number,
+): number {
+  const statements = batch?.statements ?? [statement];
+  return statements.reduce(
+    (sum, { text, params }) => sum + text.length + bytesOf(params, depth),
+    0,
+  );
 }

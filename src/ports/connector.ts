@@ -97,7 +97,7 @@ export interface RunOptions {
   readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */
   readonly transfer?: Transfer | undefined;
-  /** @internal With `transfer`: it is sent with BEGIN READ ONLY and COMMIT, in one request. */
+  /** @internal With `transfer`: it is sent with BEGIN and COMMIT. If it has written, its transaction stays open. */
   readonly isWholeRead?: boolean;
   /** @internal With `raw`. */
   readonly receiver?: RowReceiver | undefined;

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ExclusiveUse } from "../model/transfer.ts";
+import type { ExclusiveUse, Sink } from "../model/transfer.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { ScopeSource } from "../client/client-state.ts";
@@ -49,8 +49,8 @@ export interface TransferCall<T> {
   readonly copy?: Omit<ExclusiveUse, "stop">;
   /** Runs again after a failure, until `activity.hasBegun`. A transaction of its own is committed when it resolves. */
   readonly work: (run: RunInside) => Promise<T>;
-  /** The same work as one statement, which a plain read may send with its BEGIN and COMMIT. */
-  readonly asOne?: ((run: RunInside) => Promise<T>) | undefined;
+  /** The same work as one statement with `isWholeRead`, and the sink of its data. A plain read may be sent so. */
+  readonly whole?: { readonly statement: InsideCall; readonly sink: Sink<never> } | undefined;
 }
 
 /** Whether it makes no difference if the statement is committed or rolled back. */

@@ -2,8 +2,8 @@
  * A session's stream or COPY: on a connection that is reserved for it, in a transaction of its own. So it stays on one server
  * behind a pooler, and keeps nothing unless it comes to its end.
  *
- * A plain read is first sent in one request with its BEGIN and COMMIT. That transaction is read-only, so there is nothing
- * that a `break` or an error would have to undo. A read that writes through a view is refused, and then runs as a write does.
+ * A plain read is first sent in one request with its BEGIN and COMMIT. The server skips that COMMIT if the read has
+ * written, as it may through a view, so a `break` or an error still undoes that.
  *
  * @module
  */
@@ -24,15 +24,12 @@ import {
   type SessionHost,
   type TransferCall,
 } from "./host.ts";
-import { learnWrite, type Plan } from "../statement/statement-cache.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** The kinds of failure that another attempt may not meet. */
 const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
-
-/** Texts whose result may tell that their transaction is read-only. */
-const SHOWS_READ_ONLY = /read_only|pg_settings|^\s*show\b/i;
 
 /** Resolves to `undefined` if it was stopped. */
 export async function runOnOwnConnection<T>(
@@ -49,8 +46,8 @@ export async function runOnOwnConnection<T>(
   const cancel = (): void => controller.abort();
   let readOnly = (intent ?? plan.classification.intent) === "read";
   let delayMs = 0;
-  let mayGoAsOne = call.asOne !== undefined && isPlainRead(plan, call.options) &&
-    !plan.classification.leavesState && !SHOWS_READ_ONLY.test(plan.text);
+  let mayGoAsOne = call.whole !== undefined && isPlainRead(plan, call.options) &&
+    !plan.classification.leavesState;
   const breaks: Break[] = [];
   activity.onStop.add(() => {
     if (activity.reason) cancel();
@@ -81,16 +78,13 @@ export async function runOnOwnConnection<T>(
     const isOne = reservation.isForOneRead = mayGoAsOne && takesOneStatement(reservation);
     mayGoAsOne = false;
     try {
-      return await (isOne && call.asOne
-        ? call.asOne(runnerOn(reservation, activity, cancel))
-        : runInTransaction(reservation, call, cancel));
+      return await runInTransaction(reservation, call, cancel);
     } catch (error) {
       if (!isHoldfastError(error) || activity.isStopped) throw error;
-      // As with a query: what is refused as a write goes to the primary.
+      // As with a query: what a replica refuses as a write goes to the primary.
       const isWrite = readOnly && error.kind === "readOnly";
-      if (isWrite && isOne) learnWrite(client.plans, plan, client.dialect);
       // As a BEGIN that finds its connection dead, this counts as no attempt.
-      const isFree = isOne && (isWrite || reservation.isLost && error.code === "UNAVAILABLE");
+      const isFree = isOne && reservation.isLost && error.code === "UNAVAILABLE";
       const mayRetry = !activity.hasBegun && error.executed === "no" &&
         (isFree || isWrite ||
           isTransient(error) && attempt < retry.maxAttempts &&
@@ -126,36 +120,39 @@ function takesOneStatement({ endpoint, connection, terms }: Reservation): boolea
     connection.holdsSession === true && !terms.bookmark && !terms.settings;
 }
 
-/** A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then. */
-function runnerOn(reservation: Reservation, { onStop }: Activity, cancel: () => void): RunInside {
-  return (statement) => {
-    onStop.add(cancel);
-    if (reservation.isForOneRead) {
-      statement = { ...statement, options: { ...statement.options, isWholeRead: true } };
-    }
-    return reservation.run(statement).finally(() => onStop.delete(cancel));
-  };
-}
-
 /** One attempt: BEGIN, the transfer, and COMMIT unless it was stopped. */
 async function runInTransaction<T>(
   reservation: Reservation,
-  { plan, options, activity, work }: TransferCall<T>,
+  { plan, options, activity, work, whole }: TransferCall<T>,
   cancel: () => void,
 ): Promise<T | undefined> {
   refuseConnector(reservation.client, plan, reservation.endpointId);
   reservation.isForOneTransaction = true;
-  await reservation.run({ text: "begin", params: [], mayDefer: true });
-  const value = await work(runnerOn(reservation, activity, cancel));
+  // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
+  const run: RunInside = (statement) => {
+    activity.onStop.add(cancel);
+    return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
+  };
+  let value: T | undefined;
+  if (reservation.isForOneRead && whole) {
+    await run(whole.statement);
+    if (reservation.transactionState === "idle") return undefined;
+    // It has written, and a write is committed only if the loop comes to its end.
+    await whole.sink.drained();
+  } else {
+    await reservation.run({ text: "begin", params: [], mayDefer: true });
+    value = await work(run);
+  }
   if (activity.isStopped) return undefined;
+  const isRead = !reservation.isForOneRead && isPlainRead(plan, options);
   try {
     await reservation.run({ text: "commit", params: [] });
   } catch (error) {
     // All rows of the read have come.
-    if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
+    if (!(reservation.isLost && isRead)) throw error;
   }
   // A signal that fires from now on must not report a write as undone.
-  if (!isPlainRead(plan, options)) activity.end();
+  if (!isRead) activity.end();
   return value;
 }
 

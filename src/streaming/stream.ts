@@ -105,15 +105,13 @@ export function stream<R>(
     }
   };
   const rows = new BufferedIterator<Row>(activity, (sink) => {
-    const asOne = (run: RunInside): Promise<unknown> =>
-      run({ ...call, transfer: { kind: "rows", sink, progress: activity } });
-    return runTransfer<unknown>(host, {
-      plan,
-      options,
-      activity,
-      work: (run) => work(run, sink),
-      asOne: host.onOpen || host.limit ? undefined : asOne,
-    });
+    const statement = {
+      ...call,
+      options: { ...call.options, isWholeRead: true },
+      transfer: { kind: "rows", sink, progress: activity },
+    } as const;
+    const whole = host.onOpen || host.limit ? undefined : { statement, sink };
+    return runTransfer(host, { plan, options, activity, whole, work: (run) => work(run, sink) });
   });
   // The caller says what its rows look like.
   return rows as AsyncIterableIterator<R>;

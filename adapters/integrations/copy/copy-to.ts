@@ -41,14 +41,16 @@ export function copyTo(
   const activity = activityOn(host, options);
   const { plan, fragment } = planOfCopy(host, statement, "to stdout");
   const chunks = new BufferedIterator<CopyChunk>(activity, (sink) => {
+    const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
+    const copy = { text: plan.text, plan, params: [], fragment, transfer };
     const work = async (run: RunInside): Promise<void> => {
-      const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
-      await run({ text: plan.text, plan, params: [], fragment, transfer });
+      await run(copy);
       // In a transaction or on a reserved connection, stay busy until the last chunk is consumed. A concurrent
       // statement is then always refused, even if the data fits into the buffer. A COPY that may write also waits.
       if (host.kind !== "session" || !isPlainRead(plan, options)) await sink.drained();
     };
-    return runCopy(host, { plan, options, activity, work, asOne: work });
+    const whole = { statement: { ...copy, options: { isWholeRead: true } }, sink };
+    return runCopy(host, { plan, options, activity, work, whole });
   });
   // No stack leads from `pull` to the reader of a web stream.
   const caller = new Error();

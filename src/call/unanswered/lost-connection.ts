@@ -7,7 +7,7 @@
  * @module
  */
 
-import { bytesOf } from "../../model/values/size.ts";
+import { sizeOf } from "../operation.ts";
 import type { Failure } from "../../model/failure.ts";
 import type { Lease } from "../../pool/lease.ts";
 import type { Pool } from "../../pool/pool.ts";
@@ -138,10 +138,4 @@ function closeIdleSince(pool: Pool, limit: number): void {
     else kept.push(lease);
   }
   for (const lease of kept.reverse()) pool.putBack(lease, pool.clock.now());
-}
-
-/** The approximate size of the call in bytes. */
-function sizeOf({ statement, batch }: Operation): number {
-  const statements = batch?.statements ?? [statement];
-  return statements.reduce((sum, { text, params }) => sum + text.length + bytesOf(params), 0);
 }

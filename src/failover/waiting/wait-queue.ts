@@ -5,6 +5,7 @@
  * @module
  */
 
+import { sizeOf } from "../../call/operation.ts";
 import type { AdmissionTicket } from "../../call/state.ts";
 import { type BufferingEvent, mayAdmit, notBuffering, stepBuffering } from "../rules/buffering.ts";
 import type { WaitPolicy } from "../rules/wait-policies.ts";
@@ -112,7 +113,8 @@ export function joinQueue(
     policy,
     needsPrimary,
     operation,
-    bytes: isCounted(policy) ? sizeOf(operation) : 0,
+    // Not in depth: nothing has checked yet that its values do not contain themselves.
+    bytes: isCounted(policy) ? sizeOf(operation, 2) : 0,
     inContext: client.runtime.captureContext?.(),
     until,
     state: "waiting",
@@ -260,26 +262,3 @@ export function releaseSlowTickets(client: FailoverClient, now: number): void {
     if (now - ticket.at >= ROUND_MS) returnTicket(client, ticket, "answered");
   }
 }
-
-/** The approximate size of a call. Only texts and bytes are measured: numbers do not add up to megabytes. */
-function sizeOf({ statement, batch }: FailoverOperation): number {
-  let bytes = 0;
-  for (const { text, params } of batch?.statements ?? [statement]) {
-    bytes += text.length;
-    for (const param of params) bytes += sizeOfParam(param);
-  }
-  return bytes;
-}
-
-function sizeOfParam(param: unknown): number {
-  if (typeof param === "string") return param.length;
-  if (ArrayBuffer.isView(param) || param instanceof ArrayBuffer) return param.byteLength;
-  if (!Array.isArray(param)) return OF_A_VALUE;
-  return param.reduce(
-    (sum: number, one) => sum + (typeof one === "string" ? one.length : OF_A_VALUE),
-    0,
-  );
-}
-
-/** Bytes (our choice): most values are numbers, dates and short objects. */
-const OF_A_VALUE = 16;

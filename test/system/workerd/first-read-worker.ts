@@ -12,7 +12,11 @@ function clientOf(url: string) {
 }
 
 export default {
-  async fetch(request: Request, _env: unknown, ctx: { waitUntil(work: Promise<unknown>): void }) {
+  async fetch(
+    request: Request,
+    _env: unknown,
+    ctx: { waitUntil(work: Promise<unknown>): void },
+  ): Promise<Response> {
     const { url, text } = await request.json() as { url: string; text: string };
     const client = clients.get(url) ?? clientOf(url);
     clients.set(url, client);

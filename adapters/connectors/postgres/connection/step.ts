@@ -72,6 +72,8 @@ export class Step implements RowSource {
   readonly format: ValueFormat | undefined;
   /** Whether strings among the parameters are sent unchanged, whatever their type. */
   readonly hasRawStrings: boolean;
+  /** Whether its rows go to a sink while they arrive. The types of its columns then have to be known in advance. */
+  readonly isStreamed: boolean;
   /** Whether the step is sent as a Query message, which may hold several commands. */
   isSimple: boolean;
   /** Whether it is the only step of a run in an open transaction. */
@@ -121,6 +123,7 @@ export class Step implements RowSource {
     this.hasRawStrings = options.raw === true && !this.format;
     this.params = this.format?.prepare?.(text, params) ?? params;
     this.rowMode = options.rowMode;
+    this.isStreamed = options.transfer?.kind === "rows";
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
@@ -130,11 +133,6 @@ export class Step implements RowSource {
   get needsColumnTypes(): boolean {
     const { raw, values, transfer } = this.options;
     return raw !== true || values !== undefined && transfer === undefined;
-  }
-
-  /** Whether its rows go to a sink while they arrive. The types of its columns then have to be known in advance. */
-  get isStreamed(): boolean {
-    return this.options.transfer?.kind === "rows";
   }
 
   /** For a step that `isStreamed`, the user-defined types of its columns that are not looked up yet. */

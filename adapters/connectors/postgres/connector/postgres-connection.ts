@@ -24,7 +24,7 @@ import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
 import { runOnHeldSession } from "../connection/statements/held-session.ts";
-import { continuePortal, FetchStep } from "../connection/statements/portal.ts";
+import { continuePortal, FetchStep, wholeReadRun } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { Run } from "../connection/statements/run.ts";
@@ -261,6 +261,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       const settle = (failure?: Failure): void =>
         failure ? reject(failure) : resolve(step.answer as Answer<R>);
       if (readOnly === true) readOnlyRun(this.#sender, step, settle, check).send();
+      else if (options.isWholeRead) wholeReadRun(this.#sender, step, settle).send();
       else if (options.settings?.spansTransactions && this.holdsSession && !check) {
         runOnHeldSession(this.#sender, step, options.settings, settle);
       } else statementRun(this.#sender, step, settle, check).send();

@@ -21,7 +21,9 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
     `create type mood as enum ('sad', 'so so'); create sequence produced;
     create function add_one() returns int language sql as 'insert into t values (1) returning id';
     create function keep(int) returns int language sql as 'insert into t values ($1) returning id';
-    create view writing as select keep(n) as id from generate_series(1, 50) n`,
+    create function audit(n int) returns int language plpgsql as
+      'begin return keep(n); exception when others then return 0; end';
+    create view writing as select audit(n) as id from generate_series(1, 50) n`,
   );
 
   describe.each(WAYS)("%s", (way) => {
@@ -87,26 +89,21 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
       }
     });
 
-    test("of a read that writes through a view commits once, and not after a break", async () => {
+    test("of a read that writes through a view commits only if it is read to the end", async () => {
+      await using db = servers.open(way, { pool: { max: 1 } });
       const text = "select id from writing";
-      for (
-        const open of [
-          (db) => db.stream(text),
-          (db) => copyTo(db, `copy (${text}) to stdout`),
-        ] as ((db: Holdfast) => AsyncIterable<unknown>)[]
-      ) {
-        await using db = servers.open(way);
-        // The first run is refused as a read, and the second is known to write.
-        for (let run = 0; run < 2; run++) {
-          await collect(open(db));
-          expect((await db.query("delete from t")).rowsAffected).toBe(50);
-        }
-      }
-      await using db = servers.open(way);
-      for (let run = 0; run < 2; run++) {
-        for await (const _ of db.stream(text)) break;
+      const sources = [
+        () => db.stream(text),
+        () => copyTo(db, `copy (${text}) to stdout (format csv, header)`),
+      ];
+      for (const open of [...sources, ...sources] as (() => AsyncIterable<unknown>)[]) {
+        await collect(open());
+        expect((await db.query("delete from t")).rowsAffected).toBe(50);
+        for await (const _ of open()) break;
+        await servers.idle();
         expect(await servers.count()).toBe(0);
       }
+      expect(await collect(db.stream(text))).toEqual(ids(50));
     });
 
     test("of a read takes one round trip, and two while its columns are unknown", async () => {
@@ -141,18 +138,6 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
         expect(await rows()).toEqual([{ v: ["a"] }]);
       }
       expect(db.stats().endpoints[0]).toMatchObject({ window: { failures: 0 } });
-    });
-
-    test("of a read does not see a read-only transaction", async () => {
-      await using db = servers.open(way);
-      for (
-        const text of [
-          "show transaction_read_only",
-          "select current_setting('transaction_read_only')",
-        ]
-      ) {
-        expect(await collect(db.stream(text, [], { rowMode: "array" }))).toEqual([["off"]]);
-      }
     });
 
     test("in a transaction lets other statements and streams run in its loop, and after it", async () => {

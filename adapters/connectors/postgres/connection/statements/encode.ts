@@ -12,7 +12,7 @@ import { TIMESTAMPTZ } from "../../../../shared/postgres/types/type-oids.ts";
 import type { Step } from "../step.ts";
 import type { Plan } from "./plan.ts";
 
-/** The strings of a `raw` statement, and bytes without a description, are sent unchanged. */
+/** The strings of a `raw` statement, bytes without a description, and most dates are left as they are. */
 export function encode(
   { params, format, hasRawStrings }: Step,
   { statement, facts }: Plan,
@@ -20,12 +20,11 @@ export function encode(
   types: readonly number[] | undefined = statement?.description.types,
 ): BindValue[] {
   const values = params.slice();
-  const takesDates = !format && !map.isCustom && map.settings.allowsBinary === true;
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
     if (typeof value === "string" ? hasRawStrings : !types && value instanceof Uint8Array) continue;
     const type = types?.[i] ?? 0;
-    if (type === TIMESTAMPTZ && takesDates && isValidDate(value)) continue;
+    if (type === TIMESTAMPTZ && !format && isBinaryDate(value, map)) continue;
     try {
       if (typeof value === "object" && map.joinsArray(value, type) && facts.listItems.has(i)) {
         throw new TypeError(ARRAY_IN_LIST);
@@ -39,6 +38,7 @@ export function encode(
   return values as BindValue[]; // the loop leaves only bind values
 }
 
-function isValidDate(value: unknown): boolean {
-  return value instanceof Date && !Number.isNaN(value.getTime());
+function isBinaryDate(value: unknown, { isCustom, settings }: TypeMap): boolean {
+  return value instanceof Date && !Number.isNaN(value.getTime()) && !isCustom &&
+    settings.allowsBinary === true;
 }

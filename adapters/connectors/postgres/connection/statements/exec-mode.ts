@@ -72,7 +72,8 @@ export function planStep(
     : choose(step, context, risk);
   if (
     !isDescribed && plan.statement &&
-    (needsLookup(step, plan.statement, context, risk !== "none") || lacksColumns(step, plan))
+    (needsLookup(step, plan.statement, context, risk !== "none") ||
+      step.isStreamed && lacksColumns(plan))
   ) {
     // `Run` looks up the types that a Describe reports.
     const fresh = withoutTypes(step, plan.statement.key, context, "none");
@@ -110,8 +111,8 @@ function prepareDates(step: Step, context: PlanningContext): void {
 }
 
 /** Whether the columns of a stream may have a type that is not looked up yet. Nor can a stream run on a guess. */
-function lacksColumns({ isStreamed }: Step, { basis, statement }: Plan): boolean {
-  return isStreamed && (basis !== "remembered" || !!statement?.decoder?.unknownTypes.length);
+function lacksColumns({ basis, statement }: Plan): boolean {
+  return basis !== "remembered" || !!statement?.decoder?.unknownTypes.length;
 }
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */

@@ -19,7 +19,9 @@ import {
 } from "../../../../shared/postgres/protocol/failure.ts";
 import type { RowSource } from "../../../../shared/postgres/types/row-decoder.ts";
 import type { Pipeline } from "../pipeline.ts";
-import { Step } from "../step.ts";
+import { COMMAND, Step } from "../step.ts";
+import { leaveTransaction, Run } from "./run.ts";
+import type { StatementSender } from "./statement-sender.ts";
 
 /**
  * A statement or a fetch from a portal, which passes its rows to a sink. Rows stay undecoded until the sink has room: decoded
@@ -87,6 +89,27 @@ export class FetchStep extends Step {
       this.#pipeline.end(unreadable(error, "broken"));
     }
   }
+}
+
+/** Fails if the transaction has an ID, which it gets with its first write. */
+const UNLESS_WRITTEN = "select 1 / (pg_catalog.txid_current_if_assigned() is null)::int";
+
+/**
+ * Creates a `Run` for a step with `isWholeRead`; the caller sends it. After an error the server skips the rest of a
+ * request, so the COMMIT runs only if the step has written nothing. The savepoint keeps what it has written.
+ */
+export function wholeReadRun(
+  sender: StatementSender,
+  step: Step,
+  settle: (failure?: Failure) => void,
+): Run {
+  const steps = ["begin", "savepoint holdfast", UNLESS_WRITTEN, "commit"]
+    .map((text) => new Step(text, [], COMMAND)).toSpliced(1, 0, step);
+  return new Run(sender, steps, (failure, completed) => {
+    const hasWritten = completed === 3 && failure?.connection === "usable";
+    if (hasWritten) leaveTransaction(sender, settle, "rollback to holdfast");
+    else leaveTransaction(sender, () => settle(failure));
+  });
 }
 
 /** The catalog cannot be asked while rows arrive, so the stream has to start again. */

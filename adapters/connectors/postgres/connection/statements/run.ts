@@ -171,10 +171,11 @@ export class Run implements Request {
       if (last.plan.trial && last.types) return this.#afterTrial(last, last.plan, undefined);
       if (last.plan.mode === "describe") return this.#sendDescribed(last);
     }
-    this.#advance();
+    if (++this.next < this.steps.length) this.send();
+    else this.#finish(undefined);
   }
 
-  /** Goes on after a step that has succeeded. */
+  /** Goes on after a trial or a description. */
   #advance(): void {
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);

@@ -39,17 +39,16 @@ export function statementRun(
   check?: PositionCheck,
 ): Run {
   const { pipeline, status, isHyperdrive } = sender;
-  const { safety = "write", settings, mayCommit = false, isWholeRead = false } = step.options;
+  const { safety = "write", settings, mayCommit = false } = step.options;
   const steps = stepsFor(sender, step);
   const needsBlock = !pipeline.inTransaction &&
     (settings === undefined
       ? isUnsafeAlone(sender, step)
       : mayCommit || step.isSimple || status.isSequential || isHyperdrive ||
         (status.isPooled && !status.isPgBouncer));
-  if (!needsBlock && !isWholeRead) return checkedRun(sender, steps, settle, check);
+  if (!needsBlock) return checkedRun(sender, steps, settle, check);
   const commit = new Step("commit", [], { ...COMMAND, safety });
-  const begin = new Step(isWholeRead ? "begin read only" : "begin", [], COMMAND);
-  return checkedRun(sender, [begin, ...steps, commit], (failure) => {
+  return checkedRun(sender, [new Step("begin", [], COMMAND), ...steps, commit], (failure) => {
     if (step.result) step.result.warning ??= commit.result?.warning;
     leaveTransaction(sender, () => settle(failure));
   }, check);
