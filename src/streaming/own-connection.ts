@@ -16,7 +16,6 @@ import { reportGivenUp } from "../health/record-attempt.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import { transferLost } from "../transactions/reserve-loss.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
-import type { Activity } from "./activity.ts";
 import {
   isPlainRead,
   refuseConnector,
@@ -46,8 +45,7 @@ export async function runOnOwnConnection<T>(
   const cancel = (): void => controller.abort();
   let readOnly = (intent ?? plan.classification.intent) === "read";
   let delayMs = 0;
-  let mayGoAsOne = call.whole !== undefined && isPlainRead(plan, call.options) &&
-    !plan.classification.leavesState;
+  let isFirst = true;
   const breaks: Break[] = [];
   activity.onStop.add(() => {
     if (activity.reason) cancel();
@@ -75,8 +73,8 @@ export async function runOnOwnConnection<T>(
       writes: !readOnly,
       mayStartAgain,
     });
-    const isOne = reservation.isForOneRead = mayGoAsOne && takesOneStatement(reservation);
-    mayGoAsOne = false;
+    const isOne = reservation.isForOneRead = isFirst && mayGoAsOne(reservation, call);
+    isFirst = false;
     try {
       return await runInTransaction(reservation, call, cancel);
     } catch (error) {
@@ -111,10 +109,14 @@ function refuseStatement(plan: Plan): void {
 }
 
 /**
- * Of the proxies only PgBouncer is known to pass such a request on as it is. There a bookmark is checked with the
- * statement, which is too late for its rows, and settings may need a transaction.
+ * Whether the read may be sent as one request. Of the proxies only PgBouncer is known to pass that on as it is. There a
+ * bookmark is checked with the statement, which is too late for its rows, and settings may need a transaction.
  */
-function takesOneStatement({ endpoint, connection, terms }: Reservation): boolean {
+function mayGoAsOne(
+  { endpoint, connection, terms }: Reservation,
+  { whole, plan, options }: TransferCall<unknown>,
+): boolean {
+  if (!whole || !isPlainRead(plan, options) || plan.classification.leavesState) return false;
   if (endpoint?.connector.streams !== true || !connection) return false;
   return connection.isPooled !== true ||
     connection.holdsSession === true && !terms.bookmark && !terms.settings;

@@ -28,7 +28,7 @@ const app = holdfastApp(connect(url), {
 const fetch = async (to: string, init: RequestInit) => await app.request(to, init);
 const connector = remote({ url: "https://api.example", token, fetch });
 const far = createHoldfast({ endpoints: [{ id: "api", connector }] });
-const kysely = new Kysely<any>({ dialect: new HoldfastDialect(db) });
+const kysely = new Kysely<{ bulk: typeof rows[number] }>({ dialect: new HoldfastDialect(db) });
 
 const INSERTS = {
   "a text": () => db.query(text, params),

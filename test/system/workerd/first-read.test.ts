@@ -22,9 +22,9 @@ describe.skipIf(whyNoCluster())("a fresh isolate with one URL", () => {
   let clients = 0;
   function newClient(server: { url(): string }) {
     const url = Object.assign(new URL(server.url()), { search: `application_name=c${clients++}` });
-    return async (text: string): Promise<any> =>
+    return async (text: string): Promise<{ outcome: unknown; checks: number }> =>
       await (await place.fetch("/", { method: "POST", body: JSON.stringify({ url, text }) }))
-        .json();
+        .json() as never;
   }
 
   test("reads without a health check, and checks the server with its next login", async () => {

@@ -7,7 +7,7 @@ import { pooled } from "../../../../adapters/integrations/cloudflare/pool/pooled
 import { copyFrom, copyTo } from "../../../../adapters/integrations/copy/mod.ts";
 import { connect, postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { countRoundTrips } from "../../../system/workerd/round-trips.ts";
-import { createHoldfast, type Holdfast, type Row, sql } from "../../../../mod.ts";
+import { createHoldfast, type Row, sql } from "../../../../mod.ts";
 import * as core from "../../../../src/entries/core.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
 import { collect, ENDLESS, skip, TransferServers, WAYS } from "./transfer-servers.ts";

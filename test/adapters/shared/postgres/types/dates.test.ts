@@ -25,14 +25,14 @@ function textIn(zone: string, date: Date): string {
 
 test.each(["UTC", "America/St_Johns", "Asia/Kathmandu", "Africa/Monrovia"])(
   "writeDate() gives the local time and its offset in %s",
-  (zone) => {
+  async (zone) => {
     vi.stubEnv("TZ", zone);
     const recent = fc.date({
       min: new Date("1900-01-01"),
       max: new Date("2037-01-01"),
       noInvalidDate: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(recent, aroundLastSeconds), (date) => {
         expect(writeDate(date)).toBe(textIn(zone, date));
       }),
@@ -41,8 +41,8 @@ test.each(["UTC", "America/St_Johns", "Asia/Kathmandu", "Africa/Monrovia"])(
   },
 );
 
-test("writeAt() gives the time at an offset in every year", () => {
-  fc.assert(
+test("writeAt() gives the time at an offset in every year", async () => {
+  await fc.assert(
     fc.property(
       usual,
       fc.constantFrom(["+00:00", 0], ["-03:30", -210], ["+14:00", 840]),
@@ -55,8 +55,8 @@ test("writeAt() gives the time at an offset in every year", () => {
   expect(() => writeAt(new Date(Number.NaN), 0)).toThrow(RangeError);
 });
 
-test("a Date is bound as its microseconds since 2000", () => {
-  fc.assert(
+test("a Date is bound as its microseconds since 2000", async () => {
+  await fc.assert(
     fc.property(fc.date({ noInvalidDate: true }), (date) => {
       const message = new MessageWriter().bind("", [date]).take();
       // The value is followed by the number of result formats.
