@@ -122,10 +122,11 @@ export class ClientSession implements HoldingClient {
     if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal, group.driver));
     // The caller's limits must not fail a `commit` or a `rollback`.
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
-    if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
-    if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
     this.#lost.predatesStatement = this.#mayHaveLocks;
+    // A signal that has already aborted closes the connection here. That loss belongs to this statement.
+    if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
+    if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     const statement = this.#running = { plan, bound, needs };
     if (needs.runsCode && !this.#reserved.hasChangedSchema) this.own.calledNames = needs.names;
     // The catalog is not asked now if the client keeps its connection anyway, or if its transaction has changed the

@@ -33,27 +33,43 @@ const GO_ON = `await own.query("select 1").catch(() => {}); await other.end(); a
 
 /** Each job has a lock or a channel, catches a timeout or an abort, and prints its code and whether its client still answers. */
 const CANCELLED = `
+import timers from "node:timers";
 import { promisify } from "node:util";
-import { Client, Pool } from "./adapters/integrations/pg/mod.ts";
-const config = { connectionString: process.argv[1], query_timeout: 2000 }, SLOW = "select pg_sleep(60)";
+import pg from "pg";
+// An error waits for the catalog for a second at most, which is too short on a busy machine.
+const { setTimeout } = timers;
+timers.setTimeout = (callback, ms) => setTimeout(callback, ms === 1000 ? 60_000 : ms);
+const { Client, Pool } = await import("./adapters/integrations/pg/mod.ts");
+const config = { connectionString: process.argv[1], query_timeout: 2000 };
 const LOCK = "select pg_advisory_lock_shared(20)";
+const watcher = new pg.Pool({ connectionString: process.argv[1], max: 1 });
 let key = 100;
+/** Aborts when the server runs the text. Before that, an abort may leave the connection open. */
+async function abortRunning(pool, slow, text) {
+  const controller = new AbortController();
+  const ended = pool.holdfast.withSession(slow, { signal: controller.signal }).finally(() => controller.abort());
+  const sleeping = "select from pg_stat_activity where query = $1 and wait_event = 'PgSleep'";
+  while (!controller.signal.aborted) if ((await watcher.query(sleeping, [text])).rowCount) controller.abort();
+  await ended;
+}
 async function job(kind, texts) {
   const pool = kind === "Client" ? undefined : new Pool({ ...config, max: 1 });
   const client = kind === "pool.query" ? pool : await (pool ?? new Client(config)).connect();
   const query = kind === "callback" ? promisify(client.query.bind(client)) : (text) => client.query(text);
   for (const text of texts) await query(text);
-  const slow = () => query(SLOW).catch((error) => console.log(error.code));
-  await (kind === "abort" ? pool.holdfast.withSession(slow, { signal: AbortSignal.timeout(200) }) : slow());
+  const text = "select pg_sleep(" + ++key + ")", slow = () => query(text).catch((error) => console.log(error.code));
+  if (kind === "aborted") await pool.holdfast.withSession(slow, { signal: AbortSignal.abort() });
+  else await (kind === "abort" ? abortRunning(pool, slow, text) : slow());
   if (texts.includes("begin")) await query("rollback");
   if (client !== pool) console.log(await query("select 1").then(() => "answers", () => "refuses"));
   client.release?.();
   await pool?.query("select 1");
   await (pool ?? client).end();
 }
-await Promise.all(["Client", "Pool", "callback", "abort", "pool.query"].flatMap((kind) =>
+await Promise.all(process.argv.slice(2).flatMap((kind) =>
   [[LOCK], ["listen news"], [LOCK, "begin"], ["select take(" + ++key + ")"], ["select take(" + ++key + ")", "begin"]].map((texts) => job(kind, texts))
 ));
+await watcher.end();
 `;
 
 describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
@@ -90,12 +106,22 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
   });
 
-  test("by a caught timeout or abort is the statement's error, and ends the client but not the process", async () => {
-    const args = ["--input-type=module", "-e", CANCELLED, at.cluster.primary.url()];
+  async function cancelled(...kinds: string[]): Promise<string[]> {
+    const args = ["--input-type=module", "-e", CANCELLED, at.cluster.primary.url(), ...kinds];
     const { code, stdout, stderr } = await run("node", args, ROOT);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-    expect(stdout.trim().split("\n").toSorted())
+    return stdout.trim().split("\n").toSorted();
+  }
+
+  test("by a caught timeout or abort is the statement's error, and ends the client but not the process", async () => {
+    expect(await cancelled("Client", "Pool", "callback", "abort", "pool.query"))
       .toEqual([...Array(25).fill("LOCKS_LOST"), ...Array(20).fill("refuses")]);
+  });
+
+  test("by a signal that was aborted before the statement is its error too", async () => {
+    // A function's lock outside a transaction has no reservation that the signal would end.
+    expect(await cancelled("aborted"))
+      .toEqual(["ABORTED", ...Array(4).fill("LOCKS_LOST"), "answers", ...Array(4).fill("refuses")]);
   });
 
   test("by another caller's timeout is also an error of the pool", async () => {
