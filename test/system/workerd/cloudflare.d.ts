@@ -15,6 +15,9 @@ declare module "cloudflare:workers" {
 
   /** The bindings, also in global scope. */
   export const env: Readonly<Record<string, unknown>>;
+
+  /** Keeps the current request alive. */
+  export function waitUntil(work: Promise<unknown>): void;
 }
 
 declare module "cloudflare:node" {

@@ -21,6 +21,8 @@ export async function answer(path: string, ground: ConnectorGround): Promise<Res
   try {
     if (found === undefined) throw new Error(`There is no case ${name}`);
     await found.run(ground);
+    // workerd warns of an RPC result that nobody disposed only when it is collected.
+    (globalThis as { gc?: () => void }).gc?.();
     return Response.json("passed");
   } catch (error) {
     return Response.json(error instanceof Error ? error.stack : String(error));

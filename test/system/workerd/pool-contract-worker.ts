@@ -1,6 +1,6 @@
 /** The connector's contract for `pooled()` as a worker: `/cases` lists it, `/run/<name>` runs one case in a request. */
 
-import { DurableObject, env } from "cloudflare:workers";
+import { DurableObject, env, waitUntil } from "cloudflare:workers";
 import {
   type OnCloudflare,
   onCloudflare,
@@ -10,7 +10,7 @@ import {
   type PoolNamespace,
 } from "../../../adapters/integrations/cloudflare/mod.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
-import type { Connection } from "../../../src/ports/connector.ts";
+import type { Connection, Connector } from "../../../src/ports/connector.ts";
 import type { ConnectorGround } from "../../adapters/contract/connector/mod.ts";
 import { answer } from "./contract-in-place.ts";
 
@@ -45,10 +45,15 @@ export class HoldfastPool extends Pool {}
 const LIMIT = { timeoutMs: 5_000 };
 const SCRIPT = { prepare: false };
 
+/** Adds `waitUntil`, as a client does. Without it, a request may end before its statement is aborted. */
+function withWaitUntil(connector: Connector): Connector {
+  return { ...connector, connect: (options) => connector.connect({ ...options, waitUntil }) };
+}
+
 function groundOf(bound: Env): ConnectorGround {
   return {
-    connector: connectorTo(bound.DATABASE_URL, bound).servedAs("main"),
-    refused: connectorTo(nowhere(bound.DATABASE_URL), bound).servedAs("refused"),
+    connector: withWaitUntil(connectorTo(bound.DATABASE_URL, bound).servedAs("main")),
+    refused: withWaitUntil(connectorTo(nowhere(bound.DATABASE_URL), bound).servedAs("refused")),
     hangUp: async (connection: Connection) => {
       const { rows: [row] } = await connection.run<{ pid: number }>(
         "select pg_backend_pid() as pid",

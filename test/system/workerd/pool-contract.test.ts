@@ -7,7 +7,7 @@ const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const entry = new URL("pool-contract-worker.ts", import.meta.url);
-const options = { entry, objects: ["HoldfastPool"] };
+const options = { entry, objects: ["HoldfastPool"], exposeGc: true };
 
 describe.skipIf(missing)(
   `pooled() in workerd meets the connector contract ${missing ?? ""}`,
