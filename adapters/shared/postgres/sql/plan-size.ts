@@ -38,10 +38,13 @@ function bytesOf(word: string): number {
 
 /** Without the columns of the result. */
 export function planBytes(text: string): number {
-  // A bulky text is a long list, whose end shows what all of it is like.
-  const sample = text.length > MAX_USUAL_TEXT ? text.slice(-SAMPLE_LENGTH) : text;
+  const { length } = text;
+  // A bulky text is mostly one long list, which includes its middle.
+  const sample = length > MAX_USUAL_TEXT
+    ? text.slice(length / 2, length / 2 + SAMPLE_LENGTH)
+    : text;
   const words: readonly string[] = sample.match(WORDS) ?? [];
   const ofWords = words.reduce((sum, word) => sum + bytesOf(word.toLowerCase()), 0);
-  return STATEMENT_BYTES + CHARACTER_BYTES * text.length +
-    (sample === text ? ofWords : Math.round(ofWords * text.length / SAMPLE_LENGTH));
+  return STATEMENT_BYTES + CHARACTER_BYTES * length +
+    (ofWords && Math.round(ofWords * length / sample.length));
 }

@@ -99,9 +99,12 @@ describe.skipIf(whyNoCluster())("the server's memory for prepared statements", (
     expect(await prepared("> 1")).toBe(100);
   });
 
-  test("a statement that would take all the memory is not prepared", async () => {
+  test.each([
+    ["a list", 50_000, ""],
+    ["a bulky list before a long comment", 70_000, ` -- ${"x".repeat(10_000)}`],
+  ])("a statement that would take all the memory is not prepared: %s", async (_, items, end) => {
     await run(lookup(0), 2);
-    await run([`select where 0 in (${list(50_000, () => "1", ",")})`, []], 18);
+    await run([`select where 0 in (${list(items, () => "1", ",")})${end}`, []], 18);
     expect([await prepared("= 1"), await prepared("= 0")]).toEqual([1, 0]);
   });
 });
