@@ -106,7 +106,8 @@ export function wholeReadRun(
   const steps = ["begin", "savepoint holdfast", UNLESS_WRITTEN, "commit"]
     .map((text) => new Step(text, [], COMMAND)).toSpliced(1, 0, step);
   return new Run(sender, steps, (failure, completed) => {
-    const hasWritten = completed === 3 && failure?.connection === "usable";
+    const hasWritten = steps[completed]?.text === UNLESS_WRITTEN &&
+      failure?.connection === "usable";
     if (hasWritten) leaveTransaction(sender, settle, "rollback to holdfast");
     else leaveTransaction(sender, () => settle(failure));
   });
