@@ -61,8 +61,8 @@ const FULL: Efforts = {
   features: {
     turnMs: 50,
     sizes: [
-      { warmUpOperations: 4_000, warmUpMs: 1_500, rounds: 7 },
-      { warmUpOperations: 30, warmUpMs: 400, rounds: 7 },
+      { warmUpOperations: 4_000, warmUpMs: 3_000, rounds: 7 },
+      { warmUpOperations: 30, warmUpMs: 800, rounds: 7 },
       { warmUpOperations: 1, warmUpMs: 0, rounds: 5 },
     ],
   },

@@ -21,9 +21,10 @@ import { startPlanetscale } from "./planetscale-server.ts";
 import type { FeatureSetup } from "./program.ts";
 import { type FeatureResult, type SizeResult, summariseSize } from "./summarise.ts";
 
-/** The effort at one size. The warm-up has at least one turn, and ends at the first of its two limits. */
+/** The effort at one size. The warm-up has a turn for each side, and ends at the first of its two limits. */
 export interface SizeEffort {
   readonly warmUpOperations: number;
+  /** For both sides together. */
   readonly warmUpMs: number;
   readonly rounds: number;
 }
@@ -99,20 +100,23 @@ async function runRounds(
   effort: SizeEffort,
 ): Promise<Tally<TurnTotals>> {
   // A contestant that fails here fails again in the measured rounds, which report the error.
-  await Promise.allSettled(contestants.map((each) => warmUp(each, turn, effort)));
+  await warmUp(contestants, turn, effort).catch(() => {});
   return await interleaveEach(contestants, effort.rounds, (each) => each.take(turn));
 }
 
+/** Each turn goes to the side that has run fewer operations, because V8 optimises a function by its calls. */
 async function warmUp(
-  contestant: Contestant,
+  contestants: readonly Contestant[],
   turn: WorkloadTurn,
   { warmUpOperations, warmUpMs }: SizeEffort,
 ): Promise<void> {
-  let operations = 0;
-  let spentMs = 0;
-  do {
-    const { answers, elapsedMs } = await contestant.take(turn);
-    operations += answers;
+  const sides = contestants.map((contestant) => ({ contestant, operations: 0 }));
+  for (let spentMs = 0;;) {
+    const behind = sides.reduce((a, b) => b.operations < a.operations ? b : a);
+    const isOver = behind.operations >= warmUpOperations || spentMs >= warmUpMs;
+    if (behind.operations > 0 && isOver) return;
+    const { answers, elapsedMs } = await behind.contestant.take(turn);
+    behind.operations += answers;
     spentMs += elapsedMs;
-  } while (operations < warmUpOperations && spentMs < warmUpMs);
+  }
 }
