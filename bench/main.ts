@@ -51,7 +51,7 @@ interface Efforts {
 /** Turns are as short as possible, so that background load affects all contestants equally. */
 const FULL: Efforts = {
   core: { rounds: 25, calls: 20_000 },
-  slow: { rounds: 3, warmUpMs: 500, fastMs: 1_000, slowMs: 4_000 },
+  slow: { rounds: 3, warmUpMs: 500, fastMs: 10_000, slowMs: 4_000 },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3, distantRounds: 15 },
   cpu: { rounds: 3, warmRequests: 21, downMs: 14_000 },
