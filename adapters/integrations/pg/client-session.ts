@@ -123,7 +123,7 @@ export class ClientSession implements HoldingClient {
     // The caller's limits must not fail a `commit` or a `rollback`.
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
     this.#followsLoss = this.#loss !== undefined || this.own.possibleLoss !== undefined;
-    this.#lost.predatesStatement = this.#mayHaveLocks;
+    this.#lost.predatesStatement = this.mayHaveLocks;
     // A signal that has already aborted closes the connection here. That loss belongs to this statement.
     if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
@@ -138,7 +138,8 @@ export class ClientSession implements HoldingClient {
       .then(this.#onResult, this.#onError);
   }
 
-  get #mayHaveLocks(): boolean {
+  /** Whether the client may have an advisory lock or a LISTEN. */
+  get mayHaveLocks(): boolean {
     const { state } = this.own;
     return state.locks || state.hasUncheckedCalls || this.#locks.held.isHeld;
   }
@@ -189,7 +190,7 @@ export class ClientSession implements HoldingClient {
   /** Called when the client is checked out of the pool. */
   acquire(): void {
     this.#isReleased = false;
-    this.#lost.predatesCheckout = this.#mayHaveLocks;
+    this.#lost.predatesCheckout = this.mayHaveLocks;
     this.#reserved.wasReleased = true;
     this.own.reservation?.setDispensable(false);
   }

@@ -17,9 +17,9 @@ import { clearInterval, EventEmitter, nextTick, setImmediate, setInterval } from
 import { type ClientSocket, isCopyStream } from "./socket.ts";
 import { ChunkReader } from "./cursors.ts";
 import { pgFields } from "../../shared/query-builders/pg-fields.ts";
-import { toMs } from "../../shared/query-builders/session.ts";
+import { MAX_TIMEOUT_MS, toMs } from "../../shared/query-builders/session.ts";
 import type { Source } from "./config/source.ts";
-import { MAX_TIMEOUT_MS } from "../../shared/query-builders/session.ts";
+import { isLocksLost } from "./locks/lost-locks.ts";
 import {
   type BoundStatement,
   emitResult,
@@ -119,6 +119,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   #processId: number | undefined;
   #isEnded = false;
   #running: BoundStatement | undefined;
+  /** The running query's callback. The timer of `pg` replaces it, and no later error reaches the application. */
+  #callback: unknown;
   #rowEvents: RowEvents | undefined;
   /** Statements submitted while another was running, which happens with the `pipeline` option of `pg`. */
   readonly #waiting: (BoundStatement & QueuedCall)[] = [];
@@ -376,9 +378,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /**
    * Returns the query's own `query_timeout` if it exceeds the pool's. A shorter timeout is left to the timer of `pg`,
-   * which keeps the transaction open.
+   * which keeps the transaction open. That timer's error cannot report lost locks, so a client with locks gets no limit.
    */
   #timeoutOf(query: PgQuery | undefined): number | undefined {
+    if (this.membership.session.mayHaveLocks) return MAX_TIMEOUT_MS;
     const ownMs = toMs(query?.query_timeout);
     return ownMs > this.membership.group.timeoutMs ? ownMs : undefined;
   }
@@ -397,6 +400,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       return nextTick(this.#settle, []);
     }
     if (query?.query_timeout) bound.timeoutMs = this.#timeoutOf(query);
+    this.#callback = query?.callback;
     const isCopy = query && bound.protocol === "simple" && isCopyStream(query);
     // With a callback, `pg` collects all rows anyway.
     if (query && !query.callback && !isCopy) {
@@ -409,6 +413,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   readonly #settle = (outcome: RunResult | undefined, error?: unknown): void => {
     if (this.#isEnded) return;
+    if (isLocksLost(error)) this.mustBeHeard ||= this.activeQuery()?.callback !== this.#callback;
     try {
       if (outcome && this.#running?.protocol === "named") {
         this.emit("parseComplete", { name: "parseComplete" });

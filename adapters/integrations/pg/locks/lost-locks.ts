@@ -60,3 +60,8 @@ function locksLost(thrown: Error): Error {
   const error = new Error(`${thrown.message.replace(/\.$/, "")}. ${LOCKS_LOST}`);
   return Object.assign(withHoldfastError(error, thrown), { code: "LOCKS_LOST" });
 }
+
+/** Whether a statement's error reports that the client's locks have ended. */
+export function isLocksLost(error: unknown): boolean {
+  return error instanceof Error && "code" in error && error.code === "LOCKS_LOST";
+}

@@ -7,7 +7,7 @@ import { Client, Pool } from "../../../../adapters/integrations/pg/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { ROOT, run } from "../../../../scripts/step.ts";
 import { startProxy, until, whyNoCluster } from "../../../support/cluster/mod.ts";
-import { ground, withOriginal } from "./ground.ts";
+import { ground, valueOf, withOriginal } from "./ground.ts";
 
 const SCHEMA = `
 create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
@@ -122,6 +122,32 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     // A function's lock outside a transaction has no reservation that the signal would end.
     expect(await cancelled("aborted"))
       .toEqual(["ABORTED", ...Array(4).fill("LOCKS_LOST"), "answers", ...Array(4).fill("refuses")]);
+  });
+
+  test.for([100, 1_000, 1_200])(
+    "does not follow a query's own timeout of %i ms, whose error cannot report it",
+    async (ms) => {
+      const client = await at.pool({ query_timeout: 1_000 }).connect();
+      await client.query(`select pg_advisory_lock(${ms})`);
+      const slow = { text: "select pg_sleep(2)", query_timeout: ms };
+      await expect(client.query(slow)).rejects.toThrow(/^Query read timeout$/);
+      expect(await valueOf(client, `select pg_advisory_unlock(${ms})`)).toBe(true);
+      client.release();
+    },
+  );
+
+  test("by an abort after the query's own timeout ends a process without a listener", async () => {
+    const abortsLate = PROGRAM.replace(/const other = [^]*/, "") + `
+      const controller = new AbortController();
+      const slow = () => own.query({ text: "select pg_sleep(60)", query_timeout: 100 }).catch(() => {});
+      await own.holdfast.withSession(slow, { signal: controller.signal });
+      controller.abort();
+      await own.query("select 1").catch(() => {});
+      await own.end();`;
+    const args = ["--input-type=module", "-e", abortsLate, at.cluster.primary.url(), "Client"];
+    expect(await run("node", [...args, "select pg_advisory_lock(31)"], ROOT))
+      .toMatchObject({ code: 1, stderr: expect.stringMatching(/terminat/) });
+    expect(await run("node", args, ROOT), "without a lock").toMatchObject({ code: 0 });
   });
 
   test("by another caller's timeout is also an error of the pool", async () => {
