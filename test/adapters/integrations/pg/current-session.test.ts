@@ -168,7 +168,7 @@ describe.skipIf(missing)(`holdfast/pg in the current session ${missing ?? ""}`, 
       await client.query("select pg_advisory_lock(60)");
       aborter.abort();
       await expect(client.query("select pg_advisory_unlock(60)")).rejects.toMatchObject({
-        code: "ABORTED",
+        code: "LOCKS_LOST",
       });
       client.release();
     }, { signal: aborter.signal });
