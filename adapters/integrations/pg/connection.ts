@@ -413,6 +413,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   readonly #settle = (outcome: RunResult | undefined, error?: unknown): void => {
     if (this.#isEnded) return;
+    // If the timer of `pg` has already failed the query, only an `error` event can report the loss.
     if (isLocksLost(error)) this.mustBeHeard ||= this.activeQuery()?.callback !== this.#callback;
     try {
       if (outcome && this.#running?.protocol === "named") {

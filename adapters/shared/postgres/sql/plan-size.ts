@@ -46,5 +46,5 @@ export function planBytes(text: string): number {
   const words: readonly string[] = sample.match(WORDS) ?? [];
   const ofWords = words.reduce((sum, word) => sum + bytesOf(word.toLowerCase()), 0);
   return STATEMENT_BYTES + CHARACTER_BYTES * length +
-    (ofWords && Math.round(ofWords * length / sample.length));
+    (sample === text ? ofWords : Math.round(ofWords * length / SAMPLE_LENGTH));
 }
