@@ -47,6 +47,8 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "options/",
       "streaming/",
       "dispatch/",
+      "pending-statement.ts",
+      "statement-runner.ts",
       "transaction.ts",
       "reserved.ts",
       "session.ts",
@@ -54,6 +56,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "hand-over.ts",
       "lazy-sql.ts",
       "read-only-query.ts",
+      "check-health.ts",
       "entries/",
     ],
   },
@@ -158,7 +161,12 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     packages: ["node:"],
   },
   "adapters/apps/http/": {
-    imports: ["src/pool/session-reset/", "src/read-only-query.ts", "src/streaming/stream.ts"],
+    imports: [
+      "src/pool/session-reset/",
+      "src/check-health.ts",
+      "src/read-only-query.ts",
+      "src/streaming/stream.ts",
+    ],
     packages: ["hono", "@hono/zod-openapi"],
   },
   "adapters/apps/http/session-reset/": {

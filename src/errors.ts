@@ -31,6 +31,7 @@ export type AnyHoldfastError =
     & Omit<QueryError, keyof HoldfastError>
     & Pick<OptionError, "problems">
     & Pick<ParameterError, "expected" | "given">
+    & Pick<RowCountError, "rowCount">
     & Pick<DeadlineError, "timeoutMs">
     & Pick<NoPrimaryError, "because">
     & Pick<StoreError, "overloaded">
@@ -101,10 +102,11 @@ export class OptionError extends HoldfastError {
   /** Every invalid option. */
   readonly problems: readonly OptionProblem[];
 
-  constructor(problems: readonly OptionProblem[]) {
+  constructor(problems: readonly OptionProblem[], facts: ErrorFacts = {}) {
     super(
       "OPTION",
       problems.map((one) => `Invalid ${one.path}: ${describeProblem(one)}.`).join("\n"),
+      facts,
     );
     this.problems = problems;
   }
@@ -130,8 +132,8 @@ export class ParameterError extends HoldfastError {
   /** The number of parameters that were given. */
   readonly given: number;
 
-  constructor(message: string, expected: number, given: number) {
-    super("PARAMETER", message);
+  constructor(message: string, expected: number, given: number, facts: ErrorFacts = {}) {
+    super("PARAMETER", message, facts);
     this.expected = expected;
     this.given = given;
   }
@@ -342,6 +344,49 @@ export class QueryError extends HoldfastError {
     this.table = report.table;
     this.column = report.column;
     this.constraint = report.constraint;
+  }
+}
+
+/** `one()` or `maybeOne()` got another number of rows. The statement has run: `executed` says whether it was a write. */
+export class RowCountError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "RowCountError";
+  override readonly name = "RowCountError";
+  /** The number of rows that the statement returned. */
+  readonly rowCount: number;
+  constructor(message: string, rowCount: number, facts: ErrorFacts = {}) {
+    super("ROW_COUNT", message, facts);
+    this.rowCount = rowCount;
+  }
+}
+
+/** A row does not fit the schema of `validate()`. The statement has run: `executed` says whether it was a write. */
+export class InvalidRowError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "InvalidRowError";
+  override readonly name = "InvalidRowError";
+  /** The first column that does not fit; `undefined` if the schema has refused the row as a whole. */
+  readonly column: string | undefined;
+  constructor(message: string, column: string | undefined, facts: ErrorFacts = {}) {
+    super("INVALID_ROW", message, facts);
+    this.column = column;
+  }
+}
+
+/**
+ * The transaction is committed, but a function of `afterCommit` has thrown. `cause` is its error, or an `AggregateError`
+ * if several have.
+ */
+export class AfterCommitError extends HoldfastError {
+  /** @internal */
+  static override readonly holdfastClass: string = "AfterCommitError";
+  override readonly name = "AfterCommitError";
+  constructor(thrown: readonly unknown[]) {
+    super(
+      "AFTER_COMMIT",
+      "The transaction is committed, but a function of afterCommit() has failed: see the cause. Do not repeat the transaction",
+      { executed: "yes", cause: thrown.length > 1 ? new AggregateError(thrown) : thrown[0] },
+    );
   }
 }
 

@@ -5,21 +5,24 @@
  */
 
 import { forAnyCaller } from "./async/caller-stack.ts";
-import { streamingOf } from "./dispatch/capabilities.ts";
 import { refuseDetached } from "./dispatch/detached-method.ts";
 import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
 import { Notifications } from "./dispatch/notifications.ts";
 import { checkedOptions, checkListener, driverOptions, NO_OPTIONS } from "./options/call.ts";
-import { show } from "./ports/inspector.ts";
+import { refuseOptions, show } from "./ports/inspector.ts";
 import type { ReservedStatementOptions } from "./options/reserve.ts";
 import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
 import type { Notice, Notification, TransactionState } from "./ports/connector.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
-import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import { deferCall, deferQuietly } from "./sessions/deferred-call.ts";
 import type { SessionOwner } from "./sessions/state.ts";
-import { nested, template } from "./statement/tag/fragment.ts";
+import { nested } from "./statement/tag/fragment.ts";
+import { StatementRunner } from "./statement-runner.ts";
+import { Transaction } from "./transaction.ts";
+import { runOnReserved } from "./transactions/reserved-transaction.ts";
+import { runAwaitingList } from "./transactions/returned-list.ts";
 import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
 import type { TransferHost } from "./streaming/host.ts";
@@ -36,19 +39,23 @@ import { resultsOf } from "./call/to-result.ts";
  * write outside a transaction, it may be an `AmbiguousWriteError`. Later calls get a `ClosedError`. `db.close()` ends
  * the reservation after `closeTimeoutMs`, or at once if the connection only listens.
  */
-export class ReservedConnection implements AsyncDisposable {
+export class ReservedConnection
+  extends StatementRunner<ReservedStatementOptions, ReservedStreamOptions>
+  implements AsyncDisposable {
+  /** @internal */
+  readonly "~isQuiet" = true;
   readonly #reservation: Reservation;
   readonly #owner: SessionOwner;
 
   /** @internal Made by `reserve()`. */
   constructor(reservation: Reservation, session: SessionOwner) {
+    super();
     this.#reservation = reservation;
     this.#owner = {
       ...session,
       connection: reservation,
       onRefused: (error) => reservation.noteRefusedInTurn(error),
     };
-    this.sql = this.sql.bind(this);
   }
 
   /** The id of the connection's endpoint. */
@@ -91,7 +98,7 @@ export class ReservedConnection implements AsyncDisposable {
     if (!(this instanceof ReservedConnection)) refuseDetached();
     if (this.#reservation.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
-      return deferStatement(this.#owner, start, { isQuiet: true }) as Promise<Result<R>>;
+      return deferQuietly(this.#reservation.client, start, true) as Promise<Result<R>>;
     }
     const call = readSql(this.#owner, statement, params);
     return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
@@ -106,27 +113,9 @@ export class ReservedConnection implements AsyncDisposable {
     await this.#reservation.run({ text, params: [], mayDefer: true }, forAnyCaller);
   }
 
-  /** The same as `query`, because every statement runs on this connection. */
-  execute<R = Row>(
-    statement: Sql,
-    params?: readonly unknown[],
-    options?: ReservedStatementOptions,
-  ): Promise<Result<R>> {
-    if (!this?.query) refuseDetached();
-    return this.query<R>(statement, params, options);
-  }
-
-  /**
-   * Streams the rows of one statement, fetched in batches. If no transaction is open, the stream runs in its own, and
-   * other statements are refused until the loop ends.
-   */
-  stream<R = Row>(
-    statement: Sql,
-    params?: readonly unknown[],
-    options?: ReservedStreamOptions,
-  ): AsyncIterableIterator<R> {
-    const host = this?.["~transferHost"] ?? refuseDetached();
-    return streamingOf(host).stream<R>(host, statement, params, options);
+  /** @internal */
+  "~sender"(): this {
+    return this;
   }
 
   /** @internal For nested statements, and for `lazySql`. */
@@ -140,12 +129,18 @@ export class ReservedConnection implements AsyncDisposable {
   }
 
   /**
-   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
-   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
+   * Runs `work` once, in a transaction on this connection, which is committed when `work` returns and rolled back when it
+   * throws. No other transaction may be open.
    */
-  sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    const fragment = template(strings, ...values);
-    return deferStatement(this.#owner, () => this.query<R>(fragment), { isQuiet: true }, fragment);
+  async transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+    if (!(this instanceof ReservedConnection)) refuseDetached();
+    refuseOptions(arguments[1], "none. Begin with a statement such as set transaction read only");
+    const { client } = this.#reservation;
+    if (client.deferredCalls > 0) return await deferCall(client, () => this.transaction(work));
+    return await runOnReserved(
+      this.#reservation,
+      (open) => runAwaitingList(work, new Transaction(open, this.#owner), open),
+    );
   }
 
   /**

@@ -4,38 +4,47 @@
  * @module
  */
 
-import { streamingOf } from "./dispatch/capabilities.ts";
 import { refuseDetached } from "./dispatch/detached-method.ts";
 import { runAwaitingList } from "./transactions/returned-list.ts";
-import type { OpenTransaction } from "./transactions/transaction.ts";
+import type { RunningTransaction } from "./transactions/running-transaction.ts";
+import { UsageError } from "./errors.ts";
 import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, driverOptions, type StatementOptions } from "./options/call.ts";
 import { STATEMENT_KEYS } from "./options/generated/keys.ts";
 import { nestedAll, readSql, type Sql } from "./options/statement.ts";
 import { refuseOptions } from "./ports/inspector.ts";
-import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import { deferCall, deferQuietly } from "./sessions/deferred-call.ts";
 import type { SessionOwner } from "./sessions/state.ts";
-import { nested, template } from "./statement/tag/fragment.ts";
+import { nested } from "./statement/tag/fragment.ts";
+import { StatementRunner } from "./statement-runner.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { TransactionStreamOptions } from "./streaming/options.ts";
 
+/**
+ * What runs statements: a client, a session, a transaction or a reserved connection. A function that takes it works
+ * inside and outside a transaction.
+ */
+export interface Queryable
+  extends Pick<Transaction, "query" | "execute" | "sql" | "stream" | "transaction"> {}
+
 /** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
-export class Transaction {
-  readonly #open: OpenTransaction;
+export class Transaction extends StatementRunner<StatementOptions, TransactionStreamOptions> {
+  readonly #open: RunningTransaction;
   readonly #owner: SessionOwner;
   readonly #savepoint: Scope | undefined;
 
   /** @internal Made by `transaction()` and `savepoint()`. */
-  constructor(open: OpenTransaction, session: SessionOwner, savepoint?: Scope) {
+  constructor(open: RunningTransaction, session: SessionOwner, savepoint?: Scope) {
+    super();
     this.#open = open;
     this.#owner = {
       ...session,
       connection: open.connection,
       onRefused: (error) => open.refuse(error),
+      transaction: open,
     };
     this.#savepoint = savepoint;
-    this.sql = this.sql.bind(this);
   }
 
   /** The id of the endpoint that the transaction runs on. */
@@ -55,13 +64,12 @@ export class Transaction {
     if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(
-        forLater(this, this.#open, this.#owner),
+        this["~sender"](),
         nested(statement),
         nestedAll(params),
         options,
       );
-      const isQuiet = this.#open.isQuiet;
-      return deferStatement(this.#owner, start, { isQuiet }) as Promise<Result<R>>;
+      return deferQuietly(this.#open.client, start, this.#open.isQuiet) as Promise<Result<R>>;
     }
     const call = readSql(this.#owner, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
@@ -72,27 +80,14 @@ export class Transaction {
     );
   }
 
-  /** The same as `query`, because a transaction runs on one endpoint. */
-  execute<R = Row>(
-    statement: Sql,
-    params?: readonly unknown[],
-    options?: StatementOptions,
-  ): Promise<Result<R>> {
-    if (!this?.query) refuseDetached();
-    return this.query<R>(statement, params, options);
+  /** @internal The handle on which a deferred call still belongs to the savepoint whose function has made it. */
+  "~sender"(): Transaction {
+    return forLater(this, this.#open, this.#owner);
   }
 
-  /**
-   * Streams the rows of one statement, fetched in batches. Other statements may run inside the loop and after it. A
-   * write runs to completion before its first row is returned.
-   */
-  stream<R = Row>(
-    statement: Sql,
-    params?: readonly unknown[],
-    options?: TransactionStreamOptions,
-  ): AsyncIterableIterator<R> {
-    const host = this?.["~transferHost"] ?? refuseDetached();
-    return streamingOf(host).stream<R>(host, statement, params, options);
+  /** @internal */
+  get "~isQuiet"(): boolean {
+    return this.#open.isQuiet;
   }
 
   /** @internal For nested statements, and for `lazySql`. */
@@ -112,30 +107,19 @@ export class Transaction {
   }
 
   /**
-   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
-   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
-   */
-  sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    const fragment = template(strings, ...values);
-    const isQuiet = this.#open.isQuiet;
-    const tx = isQuiet ? forLater(this, this.#open, this.#owner) : this;
-    return deferStatement(this.#owner, () => tx.query<R>(fragment), { isQuiet }, fragment);
-  }
-
-  /**
    * Runs `work` in a savepoint. If `work` throws, only its own changes are rolled back. Savepoints that are started
    * concurrently run one after the other. Inside `work`, use the `tx` that `work` receives.
    */
-  savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+  transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof Transaction)) refuseDetached();
     refuseOptions(
       arguments[1],
       "none. A savepoint has the options, role and settings of its transaction",
     );
     const open = this.#open, { client } = open;
-    const tx = forLater(this, this.#open, this.#owner);
+    const tx = this["~sender"]();
     const ended = client.deferredCalls > 0
-      ? deferCall(client, () => tx.savepoint(work))
+      ? deferCall(client, () => tx.transaction(work))
       : open.savepoint(
         (scope) => runAwaitingList(work, new Transaction(open, this.#owner, scope), open),
         this.#savepoint,
@@ -143,13 +127,30 @@ export class Transaction {
     if (open.isReplay) ended.catch(() => {});
     return ended;
   }
+
+  /** The same as `transaction`. Only a transaction has this name. */
+  savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T>;
+  savepoint<T>(...args: [work: (tx: Transaction) => Promise<T>]): Promise<T> {
+    if (!this?.transaction) refuseDetached();
+    return this.transaction(...args);
+  }
+
+  /**
+   * Calls `work` once the transaction is certainly committed: not after a rollback, also of the savepoint in which you
+   * call this, not for an attempt that has failed, and not for the replay of an idempotency key. The functions run in
+   * their order, and `transaction()` waits for them. If one throws, it rejects with an {@link AfterCommitError}.
+   */
+  afterCommit(work: () => unknown): void {
+    if (!(this instanceof Transaction)) refuseDetached();
+    if (typeof work !== "function") {
+      throw new UsageError("afterCommit() needs a function: tx.afterCommit(() => sendEmail())");
+    }
+    this.#open.afterCommit(work, this.#savepoint);
+  }
 }
 
-/**
- * The handle on which a deferred call still belongs to the savepoint whose function has made it. As a private method it
- * would make the compiler alias the class, which bundlers then cannot drop.
- */
-function forLater(tx: Transaction, open: OpenTransaction, owner: SessionOwner): Transaction {
+/** Not in the class: the compiler would alias a class that names itself beside private members, and bundlers could not drop it. */
+function forLater(tx: Transaction, open: RunningTransaction, owner: SessionOwner): Transaction {
   const scope = open.startingSavepoint;
   return scope ? new Transaction(open, owner, scope) : tx;
 }

@@ -17,7 +17,7 @@ import {
   tagOf,
 } from "./declarations.ts";
 import { anchorOf, defaultOf, prose, table } from "./markdown.ts";
-import { constructorsOf, type Member, membersOf } from "./members.ts";
+import { constructorsOf, type Member, membersOf, ofHiddenBase } from "./members.ts";
 import { optionGroups } from "./options.ts";
 
 /** Returns the link to a declaration's entry, or `undefined` if no entry point exports it. */
@@ -90,6 +90,7 @@ export class ApiEntry {
       return foreign.map((one) => `Extends ${this.#type(source, codeOf(source, one))}.`).join(" ");
     }
     if (node.type !== "ClassDeclaration" || !node.superClass) return "";
+    if (ofHiddenBase(source, node).length > 0) return "";
     const [, code] = /\bsuper\(("[A-Z_]+")/.exec(codeOf(source, node)) ?? [];
     const parent = this.#type(source, codeOf(source, node.superClass));
     return `Extends ${parent}${code === undefined ? "" : `, with \`code: ${code}\``}.`;

@@ -19,11 +19,13 @@ export interface Member {
   readonly isOptional: boolean;
 }
 
-/** The members of a type, without `@internal` ones. A class has only those that it declares itself. */
+/** The members of a type, without `@internal` ones. A class has its own, and those of a base class with `@ignore`. */
 export function membersOf(source: Source, node: ESTree.Node): Member[] {
   const within = (nodes: readonly ESTree.Node[]): Member[] =>
     nodes.flatMap((inner) => membersOf(source, inner));
-  if (node.type === "ClassDeclaration") return within(withoutImplementations(source, node));
+  if (node.type === "ClassDeclaration") {
+    return withInherited(within(withoutImplementations(source, node)), ofHiddenBase(source, node));
+  }
   if (node.type === "TSInterfaceDeclaration") {
     return withInherited(within(node.body.body), within(node.extends));
   }
@@ -38,6 +40,24 @@ export function membersOf(source: Source, node: ESTree.Node): Member[] {
   const isPublic = member !== undefined && tagOf(member.doc, "internal") === undefined &&
     !/^(?:#|Symbol\.|constructor$)/.test(member.name);
   return isPublic ? [member] : [];
+}
+
+/** The members of a base class that is not exported, with the subclass's arguments for its type parameters. */
+export function ofHiddenBase(source: Source, node: ESTree.Class): Member[] {
+  const [base] = node.superClass ? lookUp(source, codeOf(source, node.superClass)) : [];
+  if (base?.node.type !== "ClassDeclaration" || tagOf(base.doc, "ignore") === undefined) return [];
+  const given = new Map(
+    base.node.typeParameters?.params.map((
+      { name },
+      at,
+    ) => [name.name, node.superTypeArguments?.params[at]]),
+  );
+  const substitute = (word: string): string => {
+    const argument = given.get(word);
+    return argument === undefined ? word : codeOf(source, argument);
+  };
+  return membersOf(base.source, base.node)
+    .map((one) => ({ ...one, code: one.code.replace(/\w+/g, substitute) }));
 }
 
 /** A member that is declared again replaces the inherited one, and keeps that one's comment if it has none. */

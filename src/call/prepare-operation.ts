@@ -74,6 +74,8 @@ export interface Call {
   readonly options?: DriverOptions | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
+  /** Its session's comment. */
+  readonly comment?: string | undefined;
   readonly isolate?: Isolate | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
   readonly isScript?: boolean;
@@ -101,6 +103,7 @@ export type InsideCall =
     | "signal"
     | "options"
     | "settings"
+    | "comment"
     | "isScript"
     | "native"
     | "isSecondCopy"
@@ -246,7 +249,8 @@ class CallOperation implements Operation {
     this.trace = call.trace;
     this.pinnedConnection = pinned;
     this.breaks = call.breaks ?? pinned?.breaks;
-    this.options = call.native ? RAW : call.options;
+    const options = call.native ? RAW : call.options, { comment } = call;
+    this.options = comment === undefined ? options : { ...options, comment };
     this.settings = call.settings;
     this.isolate = call.isolate;
     this.isScript = call.isScript === true;
@@ -308,10 +312,7 @@ function refuseTransactionControl({ control, classification }: Plan, call: Call)
   if (call.isControl || !control) return;
   if (call.pinnedConnection) {
     if (!control.movesBoundary) return;
-    throw new UsageError(
-      "A transaction ends when its function returns (commit) or throws (rollback), not by a query: " +
-        "each later statement would be committed separately",
-    );
+    throw new UsageError(ENDS_BY_ITSELF);
   }
   // PostgreSQL runs a script in a transaction of its own, which a COMMIT among its statements may end.
   const isControlOnly = classification.intent === "transaction";
@@ -328,6 +329,10 @@ function refuseTransactionControl({ control, classification }: Plan, call: Call)
     );
   }
 }
+
+export const ENDS_BY_ITSELF: string =
+  "A transaction ends when its function returns (commit) or throws (rollback), not by a query: " +
+  "each later statement would be committed separately";
 
 /** Every connector takes this many parameters: most calls need not check any. */
 const ALWAYS_FIT = 1_000;

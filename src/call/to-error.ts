@@ -19,6 +19,7 @@ import {
   UnreplicatedWriteError,
   UsageError,
 } from "../errors.ts";
+import { INVALID_INPUT } from "../model/error.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
@@ -110,6 +111,8 @@ function describeAttempt(
       outcome.relayed === undefined ? text : `${message} (via endpoint "${endpoint.id}")`,
     queryError: (facts) => {
       const advice = failure ? statementAdvice(failure, operation) : "";
+      // A value that its type cannot hold has no code.
+      if (failure?.origin === "client" && !failure.code) facts = { ...facts, ...INVALID_INPUT };
       return new QueryError(message + advice, failure?.code, reportOf(failure, operation), facts);
     },
   };

@@ -35,6 +35,7 @@ export function reserveTerms(
     maxDurationMs: given.maxDurationMs ?? Infinity,
     signal: given.signal ?? defaults.signal,
     settings: defaults.settings,
+    comment: defaults.comment?.text,
     written: (isDoubtful) => reads.written(isDoubtful),
   };
 }

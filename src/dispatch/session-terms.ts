@@ -6,10 +6,11 @@
 
 import type { SessionClient, SessionOwner } from "../sessions/state.ts";
 import type { SessionTerms } from "../options/call.ts";
+import { readComment } from "../options/comment.ts";
 import type { ReadSession } from "../options/session.ts";
 import { type Capabilities, required } from "./capabilities.ts";
 
-/** The `given` options, with the role, the settings and the request of the session `around` the new one. */
+/** The `given` options, with the role, the settings, the comment and the request of the session `around` the new one. */
 export function sessionTerms(
   has: Capabilities,
   given: ReadSession,
@@ -24,7 +25,16 @@ export function sessionTerms(
   const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
   const outermost = inherited ? around?.outermost : settings;
   const exemption = given.withoutTenant === true ? {} : around?.exemption;
-  return { ...given, settings, outermost, exemption, withoutTenant, request: around?.request };
+  const comment = readComment(given.comment, around?.comment);
+  return {
+    ...given,
+    settings,
+    comment,
+    outermost,
+    exemption,
+    withoutTenant,
+    request: around?.request,
+  };
 }
 
 /** A session with these terms, as the owner of its statements. */
@@ -39,5 +49,6 @@ export function sessionOwner(client: SessionClient, terms: SessionTerms): Sessio
     request,
     connection: undefined,
     onRefused: undefined,
+    transaction: undefined,
   };
 }

@@ -48,6 +48,7 @@ export function readStatement(
     bulk: given.bulk === true,
     options: driverOptions(given),
     settings: defaults.settings,
+    comment: defaults.comment?.text,
     isolate: defaults.isolate,
     timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : defaults.timeoutMs),
     signal: given.signal ?? defaults.signal,

@@ -53,6 +53,7 @@ export function readTransaction(
     retriesNowait: given.attempts !== undefined,
     attempts: given.attempts ?? (token ? TO_THE_DEADLINE : 1),
     settings: defaults.settings,
+    comment: defaults.comment?.text,
     isolate: defaults.isolate,
     token,
     request: given.request,

@@ -116,6 +116,11 @@ export class NativeSession {
     return this.#parts.defaults.settings;
   }
 
+  /** Its comment. As with the settings, each statement of a reservation has that of its own caller. */
+  get comment(): string | undefined {
+    return this.#parts.defaults.comment?.text;
+  }
+
   /** The error of `requireTenant` for the application's statements. The methods here serve the pool's own too, and do not ask. */
   tenantRefusal(): Error | undefined {
     return this.client.settings.tenantRefusal?.(this.#parts.defaults);
@@ -209,6 +214,7 @@ export class NativeSession {
         timeoutMs,
         signal,
         settings,
+        comment: this.comment,
         hedge,
         intent,
         isControl,

@@ -41,21 +41,29 @@ export async function runFunctionOnce<T>(
   const makers = makersIn(client.runtime);
   const request = requestDigest(call);
   let lastRun = { opening: NO_STATEMENT };
+  let lastOpen: OpenTransaction | undefined;
   const keeping: Keeping<T> = {
     token,
     identity: token.kind === "chosen"
       ? identityOf(client.dialect, "function", [], call)
       : undefined,
-    digests: () => ({ firstStatement: digestOfOpening(lastRun.opening), request }),
+    digests: () => ({
+      firstStatement: digestOfOpening(lastRun.opening),
+      request,
+      // After a commit without an answer, another call with this key may have stored the same result.
+      run: lastOpen?.hasAfterCommit ? digestOfRequest(client.runtime.random()) : undefined,
+    }),
     keep: encode,
     revive: (text) => decode(text, makers) as T, // what a function of this kind returned the first time
   };
   if (token.kind === "drawn") return (await runTransactionOnce(scope, call, keeping, work)).value;
   const { value, found, isOwn } = await runTransactionOnce(scope, call, keeping, (open) => {
+    lastOpen = open;
     lastRun = watchOpening(open);
     return work(open);
   });
   if (!found || isOwn) return value;
+  if (lastOpen) lastOpen.isReplay = true;
   const stored = readDigests(found.outcome);
   // A deployment that begins or ceases to name requests still replays the keys of the one before.
   if (request !== undefined && stored.request !== undefined && request !== stored.request) {

@@ -259,6 +259,7 @@ async function asTransaction<R>(
       preference: undefined,
       bookmark: call.bookmark,
       settings: call.settings,
+      comment: call.comment,
       isolate: call.isolate,
       trace: call.trace,
       attempts: TO_THE_DEADLINE,

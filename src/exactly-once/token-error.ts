@@ -68,8 +68,8 @@ export function reworded(
   error: QueryError,
   { message = error.message, position = error.position }: Partial<QueryError>,
 ): QueryError {
-  const { sqlState, cause } = error;
-  const again = new QueryError(message, sqlState, {}, { cause });
+  const { sqlState, cause, invalidInput } = error;
+  const again = new QueryError(message, sqlState, {}, { cause, invalidInput });
   return Object.assign(again, error, { position });
 }
 

@@ -44,6 +44,9 @@ export type ErrorCode =
   | "UNREADABLE_OUTCOME"
   | "CONFLICT"
   | "QUERY"
+  | "ROW_COUNT"
+  | "INVALID_ROW"
+  | "AFTER_COMMIT"
   | "FAILOVER"
   | "STORE";
 
@@ -82,6 +85,8 @@ export interface ErrorFacts extends ReportedErrorFields {
   readonly kind?: OutcomeKind | undefined;
   /** How long to wait before another try, if that is known. */
   readonly retryAfterMs?: number | undefined;
+  /** Whether a value was refused that may come from a request. @default by `sqlState` */
+  readonly invalidInput?: boolean | undefined;
   /** The underlying error. */
   readonly cause?: unknown;
 }
@@ -116,6 +121,11 @@ export class HoldfastError extends Error {
    * if this call may have written. It says nothing about the calls before it.
    */
   declare readonly retryLater?: boolean;
+  /**
+   * Whether holdfast or the database has refused a value that may come from a request, such as an empty object, a text
+   * with a NUL or a malformed UUID. Nothing was written by this call: answer with the status 400.
+   */
+  declare readonly invalidInput?: boolean;
   /** How long to wait before another try, if that is known. */
   readonly retryAfterMs: number | undefined;
   /** The database's error code: a SQLSTATE such as `23505`, or MySQL's error number. */
@@ -146,13 +156,31 @@ export class HoldfastError extends Error {
     this.routine = facts.routine;
     this.where = facts.where;
     this.networkCode = facts.networkCode;
+    const isInput = facts.invalidInput ?? INPUT_STATES.includes(facts.sqlState ?? "");
     Object.defineProperties(this, {
+      invalidInput: {
+        value: isInput && this.executed === "no",
+        writable: true,
+        configurable: true,
+      },
       [BRAND]: { value: true },
       [RPC_BRAND]: { value: true },
       retryLater: { get: retryLater, set: replaceRetryLater, configurable: true },
     });
   }
 }
+
+/**
+ * The database's errors for a value. PostgreSQL (its manual, appendix A): too long, out of range, no date, no zone, a
+ * NUL, a negative limit or offset, not of its type, not in the encoding, NULL, against a check. MySQL (its error
+ * reference): NULL, out of range, cut, no date, missing, not of its type, too long, no JSON, against a check. The last two are the connectors' own.
+ */
+const INPUT_STATES: readonly string[] =
+  "22001 22003 22007 22008 22009 22021 2201W 2201X 22P02 22P05 23502 23514 1048 1264 1265 1292 1364 1366 1406 3140 3819 NUL NOT_UNICODE"
+    .split(" ");
+
+/** The facts of an error for a value that may come from a request. */
+export const INVALID_INPUT: ErrorFacts = { invalidInput: true };
 
 /** The codes of the failures that may pass without a change to the program. */
 export const TEMPORARY: readonly ErrorCode[] = [

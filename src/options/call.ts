@@ -170,6 +170,7 @@ export type SessionDefaults = Pick<
 export interface SessionTerms extends SessionDefaults {
   readonly settings?: SessionSettings | undefined;
   readonly withoutTenant?: boolean;
+  readonly comment?: { readonly values: Record<string, string>; readonly text: string } | undefined;
   /** The settings of the outermost session that has any, among this one and those from which it inherits. */
   readonly outermost?: SessionSettings | undefined;
   /** Equal for a session that was given `withoutTenant` and all sessions inside it, up to the next such one. */
@@ -208,6 +209,11 @@ export interface SessionOptions extends SessionDefaults {
    * @default {false}
    */
   readonly withoutTenant?: boolean;
+  /**
+   * Keys and values for a comment at the end of each statement, in sqlcommenter's form: `{ route, traceparent }`. They are
+   * added to those of the current session. A value that is `undefined` or `null` is left out.
+   */
+  readonly comment?: Readonly<Record<string, string | number | null | undefined>> | undefined;
   /**
    * The request's execution context (Workers). Work that outlives the response, such as a probe, is passed to its
    * `waitUntil`, and the session refuses calls of other requests. Without `ctx`, holdfast detects the request for each
@@ -327,12 +333,11 @@ function refuseToken(inspector: Inspector, given: AnyOptions): void {
   if (idempotencyKey === undefined) return;
   const isKey = typeof idempotencyKey === "string" && TOKEN_FORM.test(idempotencyKey) &&
     !idempotencyKey.startsWith(DRAWN);
-  if (isKey && exactlyOnce !== false) return;
-  inspector.add(
-    "options.idempotencyKey",
-    isKey ? "a key with exactlyOnce: false" : "another value",
-    `1 to 200 printable ASCII characters without spaces, not beginning with "${DRAWN}"`,
-  );
+  const path = "options.idempotencyKey";
+  const allowed =
+    `1 to 200 printable ASCII characters without spaces, not beginning with "${DRAWN}"`;
+  if (!isKey) inspector.addInput(path, "another value", allowed);
+  else if (exactlyOnce === false) inspector.add(path, "a key with exactlyOnce: false", allowed);
 }
 
 /** A call's read preference, normalised. Results for plain words are cached. */

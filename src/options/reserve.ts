@@ -35,7 +35,7 @@ export interface ReserveOptions extends Pick<QueryOptions, "readPreference"> {
  */
 export type ReservedStatementOptions = Pick<
   QueryOptions,
-  "raw" | "rowMode" | "timeoutMs" | "signal"
+  "raw" | "rowMode" | "prepare" | "timeoutMs" | "signal"
 >;
 
 const LIMITS = ["idleTimeoutMs", "maxDurationMs"] as const;

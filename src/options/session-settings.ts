@@ -37,6 +37,7 @@ export function readSettings(
     const text = textOf(name, value);
     const allowed = whatIsAllowed(name, text);
     if (allowed === undefined) values.set(name, text ?? "");
+    else if (text !== undefined && !isSendable(text)) inspector.addInput(path, "a string", allowed);
     else inspector.add(path, kindOf(value), allowed);
   };
   // A promise or a `Map` has no keys of its own, and would pass for no settings.

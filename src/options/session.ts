@@ -13,7 +13,7 @@ import { SESSION_KEYS } from "./generated/keys.ts";
 
 /** A session's options, normalised. */
 export interface ReadSession
-  extends SessionDefaults, Pick<SessionOptions, "role" | "settings" | "withoutTenant"> {
+  extends SessionDefaults, Pick<SessionOptions, "role" | "settings" | "withoutTenant" | "comment"> {
   readonly waitUntil?: (work: Promise<unknown>) => void;
   /** The runtime's own execution context. One that is written as a plain object may stand for any request. */
   readonly context?: object;

@@ -93,6 +93,11 @@ export interface RunOptions {
   readonly prepare: boolean;
   /** Whether the prepared statement may stay on its connection for the next call. @default {`prepare`} */
   readonly mayStay?: boolean;
+  /**
+   * The comment of the caller's session. Append it to the text, after a line break, as you send it. It differs from request
+   * to request, so do not keep the statement prepared.
+   */
+  readonly comment?: string | undefined;
   /** @internal The text will probably not come again: nothing of it needs to be looked up or remembered. */
   readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */

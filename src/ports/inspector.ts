@@ -37,6 +37,8 @@ export const UNKNOWN_OPTION = "an unknown option";
 /** Reads options and collects their problems. */
 export class Inspector {
   readonly problems: OptionProblem[] = [];
+  /** How many of them are about a value that may come from a request. */
+  #inputs = 0;
   readonly #describe: (value: unknown) => string;
 
   /** @param describe `hideTexts` or `kindOf` where one of the options is a secret, which may be given in the place of another */
@@ -52,6 +54,12 @@ export class Inspector {
   /** Adds a problem whose value is described already. */
   add(path: string, value: string, allowed: string): void {
     this.problems.push({ path, value, allowed });
+  }
+
+  /** As `add`, for a value that may come from a request. If all problems are such, the error has `invalidInput`. */
+  addInput(path: string, value: string, allowed: string): void {
+    this.#inputs++;
+    this.add(path, value, allowed);
   }
 
   /** The value as a plain object. If it is none, adds a problem and returns an empty object. */
@@ -118,7 +126,9 @@ export class Inspector {
 
   /** Throws an `OptionError` with all problems, if there is any. */
   finish(): void {
-    if (this.problems.length > 0) throw capture(new OptionError(this.problems));
+    const { problems } = this;
+    if (problems.length === 0) return;
+    throw capture(new OptionError(problems, { invalidInput: this.#inputs === problems.length }));
   }
 }
 

@@ -6,10 +6,6 @@
  * @module
  */
 
-import { addFrames } from "../async/caller-stack.ts";
-import { UsageError } from "../errors.ts";
-import { NEST, type SqlFragment, withRewrite } from "../statement/tag/fragment.ts";
-import { OwnedFragment } from "../statement/tag/owned-fragment.ts";
 import type { SessionClient, SessionOwner } from "./state.ts";
 
 const RESOLVED = /* @__PURE__ */ Promise.resolve();
@@ -50,46 +46,14 @@ export function reportRefused({ client, onRefused }: SessionOwner, error: unknow
   else void deferCall(client, () => Promise.resolve(onRefused(error)));
 }
 
-/** How a deferred statement reports its error. */
-interface Reporting {
-  /** If nobody awaits it, its error is no unhandled rejection. */
-  readonly isQuiet?: boolean;
-  /** Has frames to add to the stack of its error. */
-  readonly caller?: Error | undefined;
-}
-
-/** Runs a statement after the deferred calls. One of the `sql` tag, which is `own`, may be nested until then. */
-export function deferStatement<T>(
-  owner: SessionOwner,
+/** As `deferCall`. With `isQuiet`, its error is no unhandled rejection if nobody awaits it. */
+export function deferQuietly<T>(
+  client: SessionClient,
   start: () => Promise<T>,
-  { isQuiet, caller }: Reporting,
-  own?: SqlFragment,
+  isQuiet: boolean,
 ): Promise<T> {
-  let state: "nested" | "started" | undefined;
-  const result: Promise<T> & { [NEST]?: () => SqlFragment } = deferCall(owner.client, () => {
-    state ??= "started";
-    if (state === "started") return start();
-    throw new UsageError(NESTED, { executed: "unknown" });
-  }, (error) => {
-    if (caller !== undefined) addFrames(error, caller);
+  const result: Promise<T> = deferCall(client, start, () => {
     if (isQuiet) result.catch(() => {});
   });
-  if (!own) return result;
-  result[NEST] = () => {
-    result.catch(() => {});
-    state ??= "nested";
-    return state === "nested" ? new OwnedFragment(own, owner) : withRewrite(own, refuseStarted);
-  };
   return result;
-}
-
-const NESTED = "A nested sql`…` has no result of its own. Await the statement around it";
-
-/** Called when the statement around it is rendered, so that the error is that statement's rejection. */
-function refuseStarted(): never {
-  throw new UsageError(
-    "A nested sql`…` has already run alone, and may have changed data; the statement around it was not sent. " +
-      'Nest it before the next await, or use lazySql(db) or the tag of import { sql } from "holdfast"',
-    { executed: "unknown" },
-  );
 }

@@ -10,6 +10,7 @@ import type {
   FailoverScope,
   FailoverSettings,
 } from "../failover/state.ts";
+import type { HoldfastError } from "../errors.ts";
 import type { StatementOwner } from "../statement/tag/fragment.ts";
 import type { RequestIdentity, SessionContext, TenantRefusal } from "./session-context.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
@@ -51,6 +52,8 @@ export interface SessionOwner extends StatementOwner<SessionClient> {
   readonly request: RequestIdentity | undefined;
   /** Fails the open transaction for a statement that could not be built. Call it through `reportRefused`. */
   readonly onRefused: ((error: unknown) => void) | undefined;
+  /** Of a transaction's handle. It corrects `executed` of such an error if it is rolled back for that. */
+  readonly transaction: { noteUncommitted(error: HoldfastError): void } | undefined;
 }
 
 /** The owner of connections: the process, or one request in Workers. */

@@ -137,7 +137,8 @@ export function bind(plan: PlaceholderPlan, params: readonly unknown[]): readonl
     const flaw = value === undefined ? "undefined: pass null for SQL's NULL" : foreignSqlOf(value);
     if (flaw !== undefined) {
       const message = `Parameter ${at + 1} of ${given} is ${flaw}`;
-      throw new ParameterError(message, expected, given);
+      // As of a key that a request's body lacks.
+      throw new ParameterError(message, expected, given, { invalidInput: value === undefined });
     }
   }
   return params;

@@ -69,6 +69,7 @@ export async function runBatch(
       bookmark: call.bookmark,
       options,
       settings: call.settings,
+      comment: call.comment,
       trace: call.trace,
     });
     return resultsOf(whole, options, statements);

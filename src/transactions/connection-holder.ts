@@ -31,7 +31,14 @@ import type { QueuedStatement } from "./queued-statement.ts";
 /** What applies to all statements on the connection. */
 type HolderTerms = Pick<
   Call,
-  "preference" | "bookmark" | "signal" | "settings" | "isolate" | "hasIdempotencyKey" | "trace"
+  | "preference"
+  | "bookmark"
+  | "signal"
+  | "settings"
+  | "comment"
+  | "isolate"
+  | "hasIdempotencyKey"
+  | "trace"
 >;
 
 /** For the fields without a comment see `PinnedConnection`. */
@@ -141,7 +148,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
     next?: InsideCall,
   ): Call & Record<Exclude<keyof InsideCall, "isLookup" | "fragment">, unknown> {
     const { terms } = this, { call } = statement;
-    const { signal, settings, native, isSecondCopy } = next ?? call;
+    const { signal, settings, comment, native, isSecondCopy } = next ?? call;
     return {
       text: call.text,
       plan: call.plan,
@@ -152,6 +159,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
       native: next && native ? { ...native, protocol: "unnamed" } : native,
       isSecondCopy,
       settings: settings ?? terms.settings,
+      comment: comment ?? terms.comment,
       signal: signal ?? terms.signal,
       timeoutMs,
       isControl: statement.isControl,

@@ -25,6 +25,7 @@ export interface TransactionCall extends TransactionTerms {
   readonly bookmark: Bookmark | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;
+  readonly comment?: string | undefined;
   readonly isolate?: Isolate | undefined;
   /** How often the caller's function may run. */
   readonly attempts: number;

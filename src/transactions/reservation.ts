@@ -281,6 +281,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return wrap?.(result) ?? result;
   }
 
+  /** As `run`, for a statement that `refusal()` has admitted when its caller made it. */
+  runAdmitted(call: ReservedCall): Promise<Result> {
+    if (this.#released) return Promise.reject(new ClosedError(RELEASED));
+    return this.#addTurn(this.#run(call, this.lastTurn));
+  }
+
   #gather(call: ReservedCall): Promise<Result> {
     if (!this.#gathering?.isOpen) {
       this.#gathering = new Gathering(this, { run: (queue) => this.#runGathered(queue) });

@@ -43,6 +43,7 @@ export interface ReserveTerms {
   readonly signal: AbortSignal | undefined;
   /** The role and the settings of each statement that has none of its own. */
   readonly settings?: SessionSettings | undefined;
+  readonly comment?: string | undefined;
   /** For taking the connection. Its owner then resets it, and not the reservation. */
   readonly native?: Call["native"];
   /** Whether its holder would reserve another one and start again, if the connection were lost now. */

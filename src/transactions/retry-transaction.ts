@@ -128,7 +128,7 @@ export async function runOnce<T>(
     value = await working;
   } catch (error) {
     await open.rollback();
-    throw connection.withOutcome(connection.beginFailure?.error ?? error);
+    throw connection.withOutcome(connection.beginFailure?.error ?? open.rolledBack(error));
   }
   try {
     await open.commit();

@@ -34,6 +34,7 @@ import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin } from ".
 import { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import type { Reservation } from "./reservation.ts";
+import { OVER } from "./running-transaction.ts";
 import { lostEarlier } from "./reserve-loss.ts";
 import {
   afterFailure,
@@ -278,7 +279,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     this.refuseIfLost();
     const { endpoint, lease } = this;
     if (this.state === "over" || !endpoint || !lease) {
-      throw new ClosedError("The transaction is over and cannot be used");
+      throw new ClosedError(OVER);
     }
     if (!this.begin && this.isReplaced(endpoint)) {
       this.lose();

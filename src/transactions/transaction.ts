@@ -9,7 +9,7 @@
  * @module
  */
 
-import { forAnyCaller, forCaller } from "../async/caller-stack.ts";
+import { forCaller } from "../async/caller-stack.ts";
 import { PENDING_LIST } from "../async/promise-list.ts";
 import {
   AbortedError,
@@ -20,12 +20,11 @@ import {
 } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
-import type { SessionClient } from "../sessions/state.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
 import { endLocks, namesLock } from "../call/end-locks.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { notCommitted } from "./refused-statement.ts";
-import { Savepoints } from "./savepoints.ts";
+import { RunningTransaction } from "./running-transaction.ts";
 import { Gathering } from "./gathering.ts";
 import {
   controlStatement,
@@ -39,16 +38,9 @@ export type { TransactionCall };
 const LISTENS = /^\s*listen\b/i;
 
 /** The transaction that the caller's function works with. */
-export class OpenTransaction {
-  readonly client: SessionClient;
-  readonly connection: TransactionConnection;
+export class OpenTransaction extends RunningTransaction<TransactionConnection> {
   /** Sees each statement of the caller's function. If it returns an answer, the statement is not sent. */
   intercept: ((call: InsideCall) => Promise<never> | undefined) | undefined;
-  /** Its idempotency key is committed already, and the function is stopped by an error of its first statement. */
-  isReplay = false;
-  /** How many lists are awaited that its function or a savepoint's has returned. */
-  awaitedLists = 0;
-  #savepoints: Savepoints | undefined;
   /** Whether a statement may have taken a lock of the session. */
   #hasLocked = false;
   #hasWorked = false;
@@ -58,42 +50,20 @@ export class OpenTransaction {
   #deferred: QueuedStatement[] = [];
 
   constructor(connection: TransactionConnection) {
-    this.client = connection.client;
-    this.connection = connection;
+    super(connection, connection);
     connection.otherSettings = settingsGuard(this.client, connection.terms.settings);
   }
 
-  /** With savepoints, and in a replay, the error of a statement that nobody awaits is no unhandled rejection. */
-  get isQuiet(): boolean {
-    return this.#savepoints !== undefined || this.isReplay;
-  }
-
-  /** Without an asynchronous context: the savepoint whose function makes the present call, if that is known. */
-  get startingSavepoint(): Scope | undefined {
-    return this.#savepoints?.starting;
-  }
-
-  /**
-   * Runs one statement, after those already asked for.
-   *
-   * @param handle the savepoint through whose handle it was asked for
-   */
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
     const refusal = this.connection.refusal();
     if (refusal) return Promise.reject(refusal);
     const answer = this.intercept?.(call);
     if (answer) return answer;
-    if (!this.#savepoints) return forCaller(this.#gather(call)) as Promise<Result<R>>;
-    const { intent, callsUnknown } = this.connection.planOf(call).classification;
-    return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {
+    if (!this.savepoints) return forCaller(this.#gather(call)) as Promise<Result<R>>;
+    return this.savepoints.statement(handle, this.mayWrite(call), () => {
       this.#noteSessionUse(call);
-      return this.#runNow(call) as Promise<Result<R>>;
+      return this.runNow(call) as Promise<Result<R>>;
     });
-  }
-
-  /** Fails the transaction, after the statements already asked for. */
-  refuse(error: unknown): void {
-    this.connection.noteRefusedInTurn(error);
   }
 
   /** Adds a statement to those that `flush` or `commit` sends. None of them runs after one that has failed. */
@@ -105,25 +75,7 @@ export class OpenTransaction {
   /** Runs the deferred statements. */
   flush(): Promise<void> {
     const queue = this.#deferred.splice(0);
-    return this.#inTurn(() => this.connection.runAll(queue));
-  }
-
-  /** Runs `work` under a savepoint; when it throws, only what it did is undone. */
-  savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
-    if (this.connection.exclusiveUse) return Promise.reject(this.connection.refusal());
-    this.#savepoints ??= new Savepoints(
-      this.connection,
-      (task) => forAnyCaller(this.#inTurn(task)),
-      (text) => this.#runNow({ text, params: [] }),
-    );
-    return this.#savepoints.run(handle, work);
-  }
-
-  /** Runs the caller's function, and waits for the savepoints that it did not await: half of one must not be committed. */
-  async complete<T>(work: (open: OpenTransaction) => Promise<T>): Promise<T> {
-    const value = await work(this);
-    if (this.#savepoints) await this.#savepoints.ended();
-    return value;
+    return this.inTurn(() => this.connection.runAll(queue));
   }
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
@@ -133,14 +85,14 @@ export class OpenTransaction {
       return this.rollback().then(() => Promise.reject(new UsageError(message)));
     }
     this.connection.exclusiveUse?.stop();
-    return this.#inTurn(() => this.#commitNow());
+    return this.inTurn(() => this.#commitNow());
   }
 
   async #commitNow(): Promise<void> {
     const { connection } = this;
     if (connection.opening) await connection.opening;
     if (connection.beginFailure) throw connection.beginFailure.error;
-    const refusal = this.#listenRefusal ?? this.#savepoints?.refusal();
+    const refusal = this.#listenRefusal ?? this.savepoints?.refusal();
     if (refusal !== undefined || connection.refused) {
       const error = refusal === undefined ? notCommitted(connection) : new UsageError(refusal);
       await this.#rollBackNow();
@@ -181,7 +133,7 @@ export class OpenTransaction {
   /** Rolls back. Never rejects: the caller gets the error that led to the rollback. */
   rollback(): Promise<void> {
     this.connection.exclusiveUse?.stop();
-    return this.#inTurn(() => this.#rollBackNow().then(() => this.#end()));
+    return this.inTurn(() => this.#rollBackNow().then(() => this.#end()));
   }
 
   /** Ends the transaction while the caller's function still runs: the connection is closed, which rolls it back. */
@@ -215,13 +167,6 @@ export class OpenTransaction {
     this.#hasWorked = this.#listenRefusal === undefined;
   }
 
-  /** Runs `task` after all that was asked for before, also if that fails. */
-  #inTurn<T>(task: () => Promise<T>): Promise<T> {
-    const turn = this.connection.lastTurn.then(task);
-    this.connection.lastTurn = turn.catch(() => {});
-    return turn;
-  }
-
   #gather(call: InsideCall): Promise<Result> {
     const { connection } = this;
     this.#noteSessionUse(call);
@@ -231,7 +176,7 @@ export class OpenTransaction {
     return this.#gathering.add(call);
   }
 
-  #runNow(call: InsideCall): Promise<Result> {
+  protected runNow(call: InsideCall): Promise<Result> {
     return new Promise((onResult, reject) => {
       this.connection.run([{ call, onResult }]).catch(reject);
     });

@@ -5,6 +5,7 @@
  */
 
 import type { Context } from "hono";
+import { checkHealth } from "../../../src/check-health.ts";
 import type { Holdfast, Stats } from "../../../mod.ts";
 import { contextOf } from "./session-of.ts";
 
@@ -14,6 +15,6 @@ export async function freshStats(
   c: Context,
   question: "statistics" | "stream" = "statistics",
 ): Promise<Stats> {
-  await db["~checkHealth"](question, (work) => contextOf(c).ctx?.waitUntil(work));
+  await checkHealth(db, question, (work) => contextOf(c).ctx?.waitUntil(work));
   return db.stats();
 }

@@ -14,6 +14,7 @@ import { honoExchange, respond } from "../../integrations/requests/frameworks.ts
 import { withBodyIn } from "../../integrations/requests/lazy-body.ts";
 import {
   checkWrapperRole,
+  commentOf,
   hasSettings,
   type RequestSettings,
   settingsOf,
@@ -50,6 +51,7 @@ const KEYS: readonly (keyof MiddlewareOptions)[] = [
   "role",
   "settings",
   "withoutTenant",
+  "comment",
   "readPreference",
   "timeoutMs",
   "bookmark",
@@ -110,6 +112,7 @@ export function holdfastMiddleware(
     const opened = db["~requestSession"]({
       ...chosen,
       ...contextOf(c),
+      comment: commentOf(options, [c]),
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference !== undefined && { readPreference }),

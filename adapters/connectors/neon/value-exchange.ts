@@ -5,6 +5,7 @@
  * @module
  */
 
+import { withComment } from "../../../src/statement/comment.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
@@ -60,8 +61,9 @@ export interface ZonedAnswers {
 }
 
 /** Rejects only with a `Failure`. */
-export async function exchangeValues(exchange: Exchange): Promise<ZonedAnswers> {
-  const { statements, options, option, lookups } = exchange;
+export async function exchangeValues(given: Exchange): Promise<ZonedAnswers> {
+  const { statements, options, option, lookups } = given;
+  const exchange = options.comment === undefined ? given : commented(given, options.comment);
   const text = statements[0]?.text ?? "";
   // A caller of raw rows needs the zone only to pass it on (`typed-format.ts`).
   const readsDates = !option && (options.raw !== true || options.limit?.values !== undefined);
@@ -74,6 +76,13 @@ export async function exchangeValues(exchange: Exchange): Promise<ZonedAnswers> 
   lookups.noteTimestamps(text);
   const zone = exchange.zone() ?? lookups.zone ?? await askAfterwards(exchange);
   return { answers, zones: zonesOf(statements, zone).slice(1) };
+}
+
+/** The lookups stay those of the plain texts. */
+function commented(exchange: Exchange, comment: string): Exchange {
+  const send: Exchange["send"] = (encoded, check) =>
+    exchange.send(encoded.map((one) => ({ ...one, text: withComment(one.text, comment) })), check);
+  return { ...exchange, send };
 }
 
 function hasObjects({ params }: BoundText): boolean {

@@ -28,7 +28,7 @@ import type { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { answerOf, type SessionState, stateOf, undecodedAnswerOf } from "./reply.ts";
 import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
-import { textProblem } from "./text.ts";
+import { textProblem, withMysqlComment } from "./text.ts";
 import { commits, stepOf, type TransactionStep } from "./transaction-step.ts";
 import { RequestSlot } from "../../shared/fetch/request-slot.ts";
 import { busy, clientFailure, connectionFailure } from "../../shared/postgres/protocol/failure.ts";
@@ -50,6 +50,7 @@ interface StatementOptions extends DriverOptions {
   readonly hasValues?: boolean;
   readonly exchange?: Exchange | undefined;
   readonly safety?: RunOptions["safety"];
+  readonly comment?: string | undefined;
 }
 
 /** A statement that was sent. */
@@ -130,7 +131,11 @@ export class PlanetscaleConnection implements Connection {
       if (this.#parts.target.setup.length > 0) await this.#setUp();
       if (exchange?.success || exchange?.failure) await this.#beginAgain(exchange);
       const hasValues = params.length > 0 || exchange !== undefined;
-      return await this.#statement(text, query, { ...options, hasValues, exchange });
+      return await this.#statement(text, query && withMysqlComment(query, options.comment), {
+        ...options,
+        hasValues,
+        exchange,
+      });
     } finally {
       this.#isBusy = false;
     }

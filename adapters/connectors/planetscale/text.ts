@@ -17,3 +17,12 @@ export function textProblem(text: string): Failure | undefined {
   const message = "The statement's text contains invalid Unicode (a lone surrogate)";
   return clientFailure(message, "NOT_UNICODE", "connecting", "usable");
 }
+
+/**
+ * Appends a session's comment. A line comment may also begin with `#` or `//` here. Comments do not nest, so the end of
+ * this one would close one that the text has left open, and a statement with a syntax error would run.
+ */
+export function withMysqlComment(text: string, comment: string | undefined): string {
+  if (comment === undefined || text.lastIndexOf("/*") > text.lastIndexOf("*/")) return text;
+  return `${text}\n${comment}`;
+}

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { withComment } from "../../../src/statement/comment.ts";
 import type postgres from "postgres";
 import { zoneSetBy } from "../../shared/postgres/sql/zone-settings.ts";
 import { timeZoneOf, UTC } from "../../shared/postgres/types/time-zone.ts";
@@ -322,7 +323,7 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     try {
       const result = await this.#send((sql) => {
         const query = sql.unsafe(
-          mustBeFresh ? uncacheable(sent.text) : sent.text,
+          withComment(mustBeFresh ? uncacheable(sent.text) : sent.text, options.comment),
           parameters,
           queryOptions,
         );
@@ -391,9 +392,12 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     return ("command" in results ? results : results.at(-1)) as PostgresJsResult;
   }
 
-  #shouldPrepare(text: string, { prepare, mayStay = prepare, protocol }: RunOptions): boolean {
+  #shouldPrepare(
+    text: string,
+    { prepare, mayStay = prepare, protocol, comment }: RunOptions,
+  ): boolean {
     if (this.#parts.target.options.prepare !== true || !prepare || !mayStay) return false;
-    if (protocol !== undefined || MAY_COMMIT.test(text)) return false;
+    if (protocol !== undefined || comment !== undefined || MAY_COMMIT.test(text)) return false;
     if (this.#prepared.has(text)) return true;
     if (this.#prepared.size < MAX_PREPARED && isPreparable(text)) this.#prepared.add(text);
     return this.#prepared.has(text);

@@ -207,7 +207,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
       config: TransactionConfig = {},
     ): Promise<T> {
       const session = this.#getExecutor();
-      if (!("transaction" in session)) {
+      if (!("batch" in session)) {
         throw new UsageError("Use tx.transaction() to nest transactions");
       }
       const snapshot = isV1(core) ? config.snapshot : undefined;
@@ -253,7 +253,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
 
     migrator(database: object, config: unknown): Migrator {
       const executor = this.#getExecutor();
-      if (!("transaction" in executor)) {
+      if (!("batch" in executor)) {
         throw new UsageError(
           "migrate() has transactions of its own: give it the database object, not a transaction",
         );

@@ -385,7 +385,7 @@ export class ClientSession implements HoldingClient {
     const run = (on: Reservation) =>
       needs.lockHint && this.#usesLocks(needs)
         ? this.#runLock(on, statement, forSession)
-        : this.#reserved.run(on, statement, this.#caller.settings, forSession);
+        : this.#reserved.run(on, statement, this.#caller, forSession);
     if (!reservation) return this.#reserve(plan.classification.intent).then(run);
     const ready = needs.isControl ? undefined : this.#limiting.ready();
     return ready?.then(() => run(reservation)) ?? run(reservation);
@@ -400,7 +400,7 @@ export class ClientSession implements HoldingClient {
     const isReplaced = reserved.isLost && !this.own.state.isNeeded && !this.#loss;
     if (isReplaced) this.own.unreserve();
     const on = isReplaced ? await this.#reserve("write") : reserved;
-    const send = (one: Statement) => this.#reserved.run(on, one, this.#caller.settings, forSession);
+    const send = (one: Statement) => this.#reserved.run(on, one, this.#caller, forSession);
     return await this.#locks.run(on, statement, send);
   }
 

@@ -4,7 +4,11 @@
  * @module
  */
 
-import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
+import type {
+  NativeOptions,
+  NativeSession,
+  Reservation,
+} from "../../../src/entries/native-session.ts";
 import { UsageError } from "../../../src/errors.ts";
 import type { Answer, RawRow } from "../../../src/model/result.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../../../src/model/session-settings.ts";
@@ -47,7 +51,7 @@ export class ReservedStatements {
   async run(
     reservation: Reservation,
     { plan, bound, needs }: Statement,
-    given: SessionSettings | undefined,
+    { settings: given, comment }: Pick<NativeSession, "settings" | "comment">,
     forSession: boolean,
   ): Promise<RunResult> {
     const { state, applied } = this.#own, { session, usage: { running } } = this.#group;
@@ -72,6 +76,7 @@ export class ReservedStatements {
         timeoutMs,
         signal,
         settings,
+        comment,
         mayMove,
         mayDefer: of.control?.leavesOpen === true,
         isScript,

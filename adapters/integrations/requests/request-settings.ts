@@ -29,6 +29,19 @@ export interface RequestSettings<Args extends unknown[]>
     ) =>
       | Readonly<Record<string, SettingValue>>
       | PromiseLike<Readonly<Record<string, SettingValue>>>);
+  /**
+   * The keys and values of a comment on the request's queries, or a function that returns them from the handler's
+   * arguments: `(request) => ({ traceparent: request.headers.get("traceparent") })`.
+   */
+  readonly comment?: SessionOptions["comment"] | ((...args: Args) => SessionOptions["comment"]);
+}
+
+/** Evaluates `comment` for one request. */
+export function commentOf<Args extends unknown[]>(
+  { comment }: RequestSettings<Args>,
+  args: Args,
+): SessionOptions["comment"] {
+  return typeof comment === "function" ? comment(...args) : comment;
 }
 
 const NAMES = ["role", "settings", "withoutTenant"] as const;

@@ -30,6 +30,7 @@ import {
 import { withBodyIn } from "./lazy-body.ts";
 import {
   checkWrapperRole,
+  commentOf,
   hasSettings,
   refuseRequest,
   type RequestSettings,
@@ -227,11 +228,12 @@ async function handle(
   let session: Session;
   try {
     const chosen = hasSettings(defaults) ? await settingsOf(db, defaults, args) : undefined;
+    const comment = commentOf(defaults, args);
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
-    const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
+    const options = { ...defaults, ...chosen, comment, ...(ctx && { ctx }) } as SessionOptions;
     session = adopt(db["~requestSession"](options, carried));
   } catch (error) {
-    if (!hasSettings(defaults)) throw error;
+    if (!readsRequest(defaults)) throw error;
     return await refuseRequest(error, exchange, args);
   }
   const { response, hono, koa } = exchange;
@@ -270,6 +272,11 @@ async function handle(
   }
   if (isInContext) respond(hono, result as Response);
   return result;
+}
+
+/** Whether the options of a session may be invalid for one request alone. */
+function readsRequest(options: SessionPerRequestOptions): boolean {
+  return hasSettings(options) || typeof options.comment === "function";
 }
 
 function hasResponseInContext(hono: NonNullable<Exchange["hono"]>, result: unknown): boolean {

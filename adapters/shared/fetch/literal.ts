@@ -15,6 +15,7 @@ import {
   hasMethod,
   jsonOf,
   kindOf,
+  LONE_SURROGATE,
 } from "../../../src/model/values/parameter-rule.ts";
 import { isJsonValue } from "../../../src/model/values/json-value.ts";
 import { clientFailure } from "../postgres/protocol/failure.ts";
@@ -38,7 +39,10 @@ const LAST_YEAR = 9999;
  */
 export function literalOf(value: unknown, parameterNumber: number, depth = 0): string {
   const flaw = depth === 0 ? flawOf(value) : undefined;
-  if (flaw !== undefined) throw invalidParameter(parameterNumber, `or contains ${flaw}`);
+  if (flaw !== undefined) {
+    const code = flaw === LONE_SURROGATE ? "NOT_UNICODE" : undefined;
+    throw invalidParameter(parameterNumber, `or contains ${flaw}`, code);
+  }
   if (!Array.isArray(value)) return scalarLiteral(value, parameterNumber);
   if (value.length === 0) {
     throw invalidParameter(parameterNumber, "an empty array: SQL has no empty list");
@@ -139,10 +143,10 @@ function hexLiteral(from: ArrayBufferView): string {
   return `x'${hexOf(from).slice(2)}'`;
 }
 
-function invalidParameter(parameterNumber: number, description: string): Error {
+function invalidParameter(parameterNumber: number, description: string, code = "PARAMETER"): Error {
   return clientFailure(
     `Parameter ${parameterNumber} is ${description}`,
-    "PARAMETER",
+    code,
     "connecting",
     "usable",
   );

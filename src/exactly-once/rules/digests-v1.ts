@@ -17,11 +17,13 @@ export interface Digests {
   readonly firstStatement?: string | undefined;
   /** Of the option `request`. */
   readonly request?: string | undefined;
+  /** Random, for a run that has to recognise its own commit. It is only compared as a part of the whole text. */
+  readonly run?: string | undefined;
 }
 
 /** The text to append to a result. Empty without digests. */
-export function writeDigests({ work, firstStatement, request }: Digests): string {
-  const all = [work, firstStatement, request];
+export function writeDigests({ work, firstStatement, request, run }: Digests): string {
+  const all = [work, firstStatement, request, run];
   return all.slice(0, all.findLastIndex(Boolean) + 1).map((hex = "") => {
     const bits = Array.from(
       hex,

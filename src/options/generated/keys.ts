@@ -57,6 +57,7 @@ export const SESSION_KEYS: readonly string[] = [
   "role",
   "settings",
   "withoutTenant",
+  "comment",
   "ctx",
   "waitUntil",
   "bookmark",
@@ -75,4 +76,10 @@ export const RESERVE_KEYS: readonly string[] = [
   "readPreference",
 ];
 
-export const RESERVED_STATEMENT_KEYS: readonly string[] = ["timeoutMs", "signal", "raw", "rowMode"];
+export const RESERVED_STATEMENT_KEYS: readonly string[] = [
+  "timeoutMs",
+  "signal",
+  "raw",
+  "rowMode",
+  "prepare",
+];

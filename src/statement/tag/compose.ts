@@ -5,6 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { INVALID_INPUT } from "../../model/error.ts";
 import { logicalSeparator } from "./conditions.ts";
 import {
   checkedText,
@@ -25,6 +26,7 @@ export function identifier(...names: readonly string[]): SqlFragment {
   if (!usable) {
     throw new UsageError(
       "sql.identifier needs one or more names, none of them empty or with a NUL",
+      INVALID_INPUT,
     );
   }
   return fragment(names, [], "identifier");
@@ -76,5 +78,8 @@ export function direction(given: string | null | undefined): SqlFragment {
   if (typeof word === "string" && /^(?:asc|desc|)$/i.test(word)) {
     return raw(word.toLowerCase() || "asc");
   }
-  throw new UsageError('sql.direction takes "asc" or "desc", and was given something else');
+  throw new UsageError(
+    'sql.direction takes "asc" or "desc", and was given something else',
+    INVALID_INPUT,
+  );
 }

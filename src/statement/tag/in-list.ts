@@ -6,6 +6,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { INVALID_INPUT } from "../../model/error.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { tokenize } from "../lexer.ts";
 import { wordsOf } from "../span.ts";
@@ -61,6 +62,7 @@ function membership(given: Iterable<unknown>, operator: Operator): SqlFragment {
   if (!Array.isArray(given) && !(given instanceof Set)) {
     throw new UsageError(
       "sql.in and sql.notIn take an array or a Set: write [value] for one value",
+      INVALID_INPUT,
     );
   }
   const all = Array.from<unknown>(given);

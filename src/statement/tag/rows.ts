@@ -5,6 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { INVALID_INPUT } from "../../model/error.ts";
 import { jsonOf } from "../../model/values/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
 import type { ColumnOfKey } from "./column-case.ts";
@@ -26,7 +27,10 @@ export class NothingToWrite extends UsageError {}
 export function insert(given: object, ...allowed: readonly unknown[]): SqlFragment {
   const rows: readonly object[] = Array.isArray(given) ? given : [given];
   if (rows.length === 0) {
-    throw new NothingToWrite("sql.insert was given no rows: skip the statement for an empty list");
+    throw new NothingToWrite(
+      "sql.insert was given no rows: skip the statement for an empty list",
+      INVALID_INPUT,
+    );
   }
   const keys = keysOf("sql.insert", rows, allowed);
   const tuples = tuplesOf(rows, keys);
@@ -67,7 +71,10 @@ function keysOf(caller: string, rows: readonly object[], allowed: readonly unkno
   const found = new Set<string>();
   for (const row of rows) {
     if (typeof row !== "object" || row === null || Symbol.iterator in row || isSqlFragment(row)) {
-      throw new UsageError(`A row of ${caller} is an object with a key for each column`);
+      throw new UsageError(
+        `A row of ${caller} is an object with a key for each column`,
+        INVALID_INPUT,
+      );
     }
     for (const name of allowed.length > 0 ? listed : Object.keys(row)) {
       if (!found.has(name) && ownValue(row, name) !== undefined) found.add(name);
@@ -77,11 +84,13 @@ function keysOf(caller: string, rows: readonly object[], allowed: readonly unkno
     const which = allowed.length > 0 ? "any of the listed columns" : "any column";
     throw new NothingToWrite(
       `${caller} has no value for ${which}: give one, or skip the statement`,
+      INVALID_INPUT,
     );
   }
   if ([...found].some((name) => name === "" || name.includes("\0"))) {
     throw new UsageError(
       `A key of ${caller} is empty or has a NUL: list the columns to leave it out`,
+      INVALID_INPUT,
     );
   }
   return [...found];
@@ -126,6 +135,7 @@ function columnsOf(keys: readonly string[], { dialect, sender }: RenderContext):
   if (dialect === "mysql" || columns.every(fitsAsName)) return columns;
   throw new UsageError(
     `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
+    INVALID_INPUT,
   );
 }
 
@@ -163,6 +173,7 @@ function converted(keys: readonly string[], columnOfKey: ColumnOfKey): string[] 
     if (columns.has(column)) {
       throw new UsageError(
         `With columnCase, the key ${shown} names the same column as another key: list the columns to leave one out`,
+        INVALID_INPUT,
       );
     }
     columns.add(column);

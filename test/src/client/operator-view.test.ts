@@ -1,6 +1,7 @@
 /** What an operator learns from clients that share a store: statistics, alerts and warnings. */
 
 import { describe, expect, test } from "vitest";
+import { checkHealth } from "../../../src/check-health.ts";
 import { type Alert, DEFAULT_ALERTS, type Holdfast, type HoldfastOptions } from "../../../mod.ts";
 import { sharedStage } from "../../support/stage/shared.ts";
 
@@ -30,7 +31,7 @@ function fleet() {
       }
     },
     async shown(db = client()) {
-      await clock.runUntil(db["~checkHealth"]("statistics", () => {}));
+      await clock.runUntil(checkHealth(db, "statistics", () => {}));
       return db.stats();
     },
   };
@@ -86,7 +87,7 @@ describe("a new client's statistics", () => {
     const stage = sharedStage({ persistentIO: false }), { store, clock } = stage;
     store.hear("other", { id: "b", lag: { lagMs: 7_000, agoMs: 0 } });
     const db = stage.isolate();
-    await clock.runUntil(db["~checkHealth"]("statistics", () => {}));
+    await clock.runUntil(checkHealth(db, "statistics", () => {}));
     expect(db.stats().endpoints[1]?.lagMs).toBe(7_000);
   });
 
@@ -105,7 +106,7 @@ describe.each([{ background: true }, { background: false }, { persistentIO: fals
       const stage = sharedStage(runtime), db = stage.isolate();
       async function shown() {
         await stage.clock.advance(1_000);
-        await stage.clock.runUntil(db["~checkHealth"]("statistics", () => {}));
+        await stage.clock.runUntil(checkHealth(db, "statistics", () => {}));
         const { endpoints, sharing } = db.stats();
         return { ...endpoints.find((one) => one.id === id), change: sharing?.changes?.[0]?.change };
       }
@@ -121,7 +122,7 @@ describe.each([{ background: true }, { background: false }, { persistentIO: fals
       stage[id].revive();
       let shown = await stage.shown();
       for (let i = 0; i < 60 && shown.change !== "back"; i++) {
-        await stage.clock.runUntil(stage.isolate()["~checkHealth"]("statistics", () => {}));
+        await stage.clock.runUntil(checkHealth(stage.isolate(), "statistics", () => {}));
         shown = await stage.shown();
       }
       expect(shown).toMatchObject({ change: "back", health: "alive", circuit: "closed" });
@@ -134,7 +135,7 @@ describe.each([{ background: true }, { background: false }, { persistentIO: fals
       for (let i = 0; i < 30; i++) await stage.shown();
       stage.a.revive();
       for (let i = 0; i < 12; i++) {
-        await stage.clock.runUntil(stage.isolate()["~checkHealth"]("statistics", () => {}));
+        await stage.clock.runUntil(checkHealth(stage.isolate(), "statistics", () => {}));
         await stage.clock.advance(2_000);
       }
       expect(await stage.shown()).toMatchObject({

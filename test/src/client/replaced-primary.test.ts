@@ -1,6 +1,7 @@
 /** What an operator is told of a primary that starts again after a crash and a failover, on real servers. */
 
 import { expect, test } from "vitest";
+import { checkHealth } from "../../../src/check-health.ts";
 import { planOf } from "../../../adapters/apps/command/admin-commands.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
@@ -28,7 +29,7 @@ test.skipIf(missing)(
       });
     async function ofNewClient(): Promise<Stats> {
       await using fresh = open();
-      await fresh["~checkHealth"]("statistics", () => {});
+      await checkHealth(fresh, "statistics", () => {});
       return fresh.stats();
     }
     await using db = open();

@@ -1,6 +1,7 @@
 /** Which alerts the clients of one store show, and which sinks get them. */
 
 import { describe, expect, test } from "vitest";
+import { checkHealth } from "../../../src/check-health.ts";
 import { toConsole, webhook } from "../../../adapters/telemetry/alerts/mod.ts";
 import type { Alert, AlertRule, Holdfast } from "../../../mod.ts";
 import { digest } from "../../../src/model/digest.ts";
@@ -24,7 +25,7 @@ function fleet(background = true) {
     /** What a new client shows an operator. */
     async shown(alerts: object = {}) {
       const db = stage.isolate({ alerts });
-      await stage.clock.runUntil(db["~checkHealth"]("statistics", () => {}));
+      await stage.clock.runUntil(checkHealth(db, "statistics", () => {}));
       const { firing } = db.stats().alerts;
       await stage.clock.runUntil(db.close());
       return firing;
@@ -101,7 +102,7 @@ test("an isolate that no longer checks its rules drops an alert that has ended",
   expect(db.stats().alerts.firing).toEqual(["mine"]);
   f.b.vitals = () => ({ lagMs: 0 });
   await f.clock.advance(30_000);
-  await f.clock.runUntil(db["~checkHealth"]("statistics", () => {}));
+  await f.clock.runUntil(checkHealth(db, "statistics", () => {}));
   expect(db.stats().alerts.firing).toEqual([]);
 });
 

@@ -5,6 +5,7 @@
  */
 
 import { z } from "@hono/zod-openapi";
+import { checkHealth } from "../../../../src/check-health.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { sharingSchema } from "../schemas/stats.ts";
 import { serve } from "../serve.ts";
@@ -63,7 +64,7 @@ export function addHealth(app: RouteApp, api: HttpApi): void {
     refusals: [503],
   }, async ({ c }) => {
     const { ctx } = contextOf(c);
-    const canServe = await db["~checkHealth"]("readiness", (work) => ctx?.waitUntil(work));
+    const canServe = await checkHealth(db, "readiness", (work) => ctx?.waitUntil(work));
     // Workers run no timers between requests.
     ctx?.waitUntil(db.tick());
     const { endpoints, total, disputed, sharing } = db.stats();

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { FlawedValue } from "../../../../src/model/values/parameter-rule.ts";
 import {
   changed,
   CREDENTIALS_FAILED,
@@ -225,7 +226,13 @@ export function busy(): Failure {
 /** Wraps an error from encoding a parameter. The statement was not sent. */
 export function unencodable(index: number, error: unknown): Failure {
   const message = `Parameter ${index + 1} cannot be written for its type: ${messageOf(error)}`;
-  return clientFailure(message, undefined, "sent", "usable");
+  // No request has a value such as a `Map`: the code says that the program is wrong.
+  return clientFailure(
+    message,
+    error instanceof FlawedValue ? "PARAMETER" : undefined,
+    "sent",
+    "usable",
+  );
 }
 
 /** Wraps an error from decoding a row. The statement has run. */

@@ -3,6 +3,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { once } from "node:events";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { checkHealth } from "../../../../src/check-health.ts";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
 import { postgres } from "../../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../../adapters/stores/memory/mod.ts";
@@ -113,7 +114,7 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
       fetch: async (url, init) => refusals.pop() ?? await fetch(url, init),
     });
     await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
-    expect(await db["~checkHealth"]("readiness", () => {})).toBe(true);
+    expect(await checkHealth(db, "readiness", () => {})).toBe(true);
   });
 
   test("is woken by the first question for readiness only, of all clients of a store", async () => {
@@ -124,7 +125,7 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
       const kept: Promise<unknown>[] = [];
       const endpoints = [{ id: "a", connector: neon(double.options()) }];
       const db = createHoldfast({ endpoints, store });
-      const isReady = await db["~checkHealth"]("readiness", (work) => kept.push(work));
+      const isReady = await checkHealth(db, "readiness", (work) => kept.push(work));
       await Promise.all(kept);
       await db.close();
       return { isReady, requests: double.requests - before };

@@ -1,5 +1,6 @@
 /** Two outages, of a replica and then of the primary, and what the operator learns of them. */
 
+import { checkHealth } from "../../../../src/check-health.ts";
 import type { Alert, Holdfast, Stats } from "../../../../mod.ts";
 import { Deployment, REGIONS } from "./deployment.ts";
 import type { StoreName } from "./stores.ts";
@@ -60,7 +61,7 @@ export async function playOutages(plan: Outages, seed: number): Promise<Operator
   let stats: Stats | undefined;
   world.invoke(0, async ({ waitUntil }) => {
     const db = deployment.client();
-    await db["~checkHealth"]("statistics", waitUntil);
+    await checkHealth(db, "statistics", waitUntil);
     stats = db.stats();
   });
   await world.runUntil(world.agenda.now + 10_000);

@@ -1,6 +1,7 @@
 /** A replica stops replicating and resumes, while every client makes one call. The stores' real code, on virtual time. */
 
 import { expect, test } from "vitest";
+import { checkHealth } from "../../../../src/check-health.ts";
 import type { Alert, Holdfast } from "../../../../mod.ts";
 import { Deployment } from "./deployment.ts";
 import { World } from "./world.ts";
@@ -48,7 +49,7 @@ test.each(["object", "object+kv", "kv", "redis", "deno-kv"] as const)(
       lastOf(clients, async (db) => (await db.query("select 1")).servedBy);
     const status = (clients: number) =>
       lastOf(clients, async (db, keep) => {
-        await db["~checkHealth"]("statistics", keep);
+        await checkHealth(db, "statistics", keep);
         const { alerts, endpoints } = db.stats();
         return [alerts.firing, endpoints[1]?.replicationStopped];
       });

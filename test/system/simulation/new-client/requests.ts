@@ -1,5 +1,6 @@
 /** The application's requests, and what their callers see. */
 
+import { checkHealth } from "../../../../src/check-health.ts";
 import { sessionPerRequest } from "../../../../adapters/integrations/requests/session-per-request.ts";
 import type { Stats } from "../../../../src/client/stats-types.ts";
 import { HoldfastError } from "../../../../src/errors.ts";
@@ -65,7 +66,7 @@ export function failover(from: string, to: string): Handler<Outcome> {
 
 /** As `GET /stats` gathers it. */
 export const freshStatus: Handler<Status> = async (db, ctx) => {
-  await db["~checkHealth"]("statistics", ctx.waitUntil);
+  await checkHealth(db, "statistics", ctx.waitUntil);
   return statusOf(db.stats());
 };
 

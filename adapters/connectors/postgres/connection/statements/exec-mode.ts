@@ -204,7 +204,7 @@ function untypedValues({ params, hasRawStrings }: Step, declared: readonly numbe
 
 /** Chooses the plan. Rare cases are in separate functions, so that they do not make the JIT deoptimize this one. */
 function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
-  const { text, params, options: { protocol, settings, isOneOff } } = step;
+  const { text, params, options: { protocol, settings, isOneOff, comment } } = step;
   // Like `pg`, parse on every run, so that literals, names, types and the query plan are always current.
   if (step.isSimple || protocol === "unnamed") {
     return new Plan(step.isSimple ? "simple" : "unnamed", "certain", factsFor(step));
@@ -218,7 +218,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
     return fromSharedDescription(step, key, context, risk);
   }
   if (
-    own.name === "" || !context.settings.hasUsualPlans(settings) ||
+    own.name === "" || comment !== undefined || !context.settings.hasUsualPlans(settings) ||
     !keepsStatements(context) || !mayKeepTypes(step, own.description, context)
   ) {
     return asKnown(step, own, context, risk);
@@ -250,7 +250,9 @@ function isWorthPreparing(
   statement: Statement,
   { cache, status, settings, now }: PlanningContext,
 ): boolean {
-  return statement.description.facts.isPreparable && settings.hasUsualPlans(options.settings) &&
+  // A prepared statement would keep the comment of its first caller.
+  return options.comment === undefined && statement.description.facts.isPreparable &&
+    settings.hasUsualPlans(options.settings) &&
     cache.admits(statement, status.isPooled, now);
 }
 

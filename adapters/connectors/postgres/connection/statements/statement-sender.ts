@@ -5,6 +5,7 @@
  * @module
  */
 
+import { withComment } from "../../../../../src/statement/comment.ts";
 import type { SessionSettings } from "../../../../../src/model/session-settings.ts";
 import { isWriteVerb } from "../../../../../src/statement/keywords.ts";
 import { firstWord } from "../../../../../src/statement/lexer.ts";
@@ -199,7 +200,7 @@ export class StatementSender implements PlanningContext {
       plan.closed = this.cache.closing.splice(0);
       for (const closed of plan.closed) this.pipeline.writes.close(closed);
     }
-    if (mode === "simple") this.pipeline.writes.query(text);
+    if (mode === "simple") this.pipeline.writes.query(withComment(text, step.options.comment));
     else if (settings) this.#writeSettings(step, plan);
     if (isParsed) this.#writeParse(step, plan, declared, isInTransaction);
     if (mode === "describe") return;
@@ -231,7 +232,7 @@ export class StatementSender implements PlanningContext {
     }
     if (plan.trial?.hasSavepoint) this.#writeCommand(step, SAVEPOINT);
     const name = check?.name ?? statement?.name ?? "";
-    writes.parse(name, text, declared).describe("S", name);
+    writes.parse(name, withComment(text, step.options.comment), declared).describe("S", name);
     if (check) step.commandsAhead += writeCheck(writes, check, isInTransaction);
   }
 

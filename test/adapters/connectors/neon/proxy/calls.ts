@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Kysely, sql } from "kysely";
+import { checkHealth } from "../../../../../src/check-health.ts";
 import { drizzle } from "../../../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../../../adapters/integrations/pg/mod.ts";
@@ -22,7 +23,7 @@ export const READS: Calls = {
     for await (const row of db.stream("select 1 as n")) assert.equal(row.n, 1);
   },
   listen: (db) => db.listen("news", () => {}),
-  ready: async (db) => assert.ok(await db["~checkHealth"]("readiness", () => {})),
+  ready: async (db) => assert.ok(await checkHealth(db, "readiness", () => {})),
 };
 
 export const WRITES: Calls = {

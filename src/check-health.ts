@@ -1,25 +1,26 @@
 /**
  * Health checks on request. A new or idle client knows nothing recent about its endpoints, and
- * would report them as healthy.
+ * would report them as healthy. Only `holdfast/hono` uses it.
  *
  * @module
  */
 
-import { wait } from "../async/wait.ts";
-import { query } from "../call/query.ts";
-import { isWaking } from "../pool/reached.ts";
-import { awaitContest } from "../failover/waiting/find-primary.ts";
-import { noteOperatorCheck, runDueProbes } from "../health/probes/monitor.ts";
-import { blockingError } from "../health/unavailable-reason.ts";
-import { hasStopped, STOPPED_AFTER_MS } from "../health/rules/replication-lag.ts";
-import { reportLagNews } from "../sharing/shared-lag.ts";
-import { hasRecordedAnswer } from "../sharing/shared-state.ts";
-import { startBackgroundTasks } from "./background-tasks.ts";
-import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
-import { confirmReturn, isReturnUnconfirmed } from "./confirm-return.ts";
-import { inCallerScope } from "./open-scope.ts";
-import { requestCheck, requestLag, requestVitals } from "../health/probes/requests.ts";
-import { answeredCallAt } from "../topology/last-answer.ts";
+import type { Holdfast } from "./holdfast.ts";
+import { wait } from "./async/wait.ts";
+import { query } from "./call/query.ts";
+import { isWaking } from "./pool/reached.ts";
+import { awaitContest } from "./failover/waiting/find-primary.ts";
+import { noteOperatorCheck, runDueProbes } from "./health/probes/monitor.ts";
+import { blockingError } from "./health/unavailable-reason.ts";
+import { hasStopped, STOPPED_AFTER_MS } from "./health/rules/replication-lag.ts";
+import { reportLagNews } from "./sharing/shared-lag.ts";
+import { hasRecordedAnswer } from "./sharing/shared-state.ts";
+import { startBackgroundTasks } from "./client/background-tasks.ts";
+import type { ClientState, EndpointState, IoScope } from "./client/client-state.ts";
+import { confirmReturn, isReturnUnconfirmed } from "./client/confirm-return.ts";
+import { inCallerScope } from "./client/open-scope.ts";
+import { requestCheck, requestLag, requestVitals } from "./health/probes/requests.ts";
+import { answeredCallAt } from "./topology/last-answer.ts";
 
 /** Readiness rests on a result of at most this age: the shortest period of a Kubernetes probe. */
 const READY_MS = 1_000;
@@ -40,10 +41,11 @@ type Answer = (value: unknown) => void;
  * `keep` gets the checks, which may go on after that.
  */
 export async function checkHealth(
-  client: ClientState,
+  db: Holdfast,
   question: HealthQuestion,
   keep: (work: Promise<unknown>) => void,
 ): Promise<boolean> {
+  const { client } = db["~current"]()["~parts"];
   /** Waits until the task answers, which may be before its end. */
   const untilAnswer = (task: (scope: IoScope, answer: Answer) => Promise<void>): Promise<unknown> =>
     new Promise((resolve, reject) => {
