@@ -98,7 +98,7 @@ export interface OptionProblem {
 export class OptionError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "OptionError";
-  override readonly name = "OptionError";
+  declare readonly name: "OptionError";
   /** Every invalid option. */
   readonly problems: readonly OptionProblem[];
 
@@ -116,7 +116,7 @@ export class OptionError extends HoldfastError {
 export class UsageError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "UsageError";
-  override readonly name = "UsageError";
+  declare readonly name: "UsageError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("USAGE", message, facts);
   }
@@ -126,7 +126,7 @@ export class UsageError extends HoldfastError {
 export class ParameterError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "ParameterError";
-  override readonly name = "ParameterError";
+  declare readonly name: "ParameterError";
   /** The number of parameters that the statement needs. */
   readonly expected: number;
   /** The number of parameters that were given. */
@@ -146,7 +146,7 @@ export class ParameterError extends HoldfastError {
 export class BookmarkError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "BookmarkError";
-  override readonly name = "BookmarkError";
+  declare readonly name: "BookmarkError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("BOOKMARK", message, facts);
   }
@@ -156,7 +156,7 @@ export class BookmarkError extends HoldfastError {
 export class ClosedError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "ClosedError";
-  override readonly name = "ClosedError";
+  declare readonly name: "ClosedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("CLOSED", message, facts);
   }
@@ -166,7 +166,7 @@ export class ClosedError extends HoldfastError {
 export class AbortedError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "AbortedError";
-  override readonly name = "AbortedError";
+  declare readonly name: "AbortedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("ABORTED", message, facts);
   }
@@ -176,7 +176,7 @@ export class AbortedError extends HoldfastError {
 export class DeadlineError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "DeadlineError";
-  override readonly name = "DeadlineError";
+  declare readonly name: "DeadlineError";
   /** The timeout that applied, in milliseconds. */
   readonly timeoutMs: number;
   constructor(message: string, timeoutMs: number, facts: ErrorFacts = {}) {
@@ -189,7 +189,7 @@ export class DeadlineError extends HoldfastError {
 export class NoEndpointError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "NoEndpointError";
-  override readonly name = "NoEndpointError";
+  declare readonly name: "NoEndpointError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("NO_ENDPOINT", message, facts);
   }
@@ -199,7 +199,7 @@ export class NoEndpointError extends HoldfastError {
 export class CircuitOpenError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "CircuitOpenError";
-  override readonly name = "CircuitOpenError";
+  declare readonly name: "CircuitOpenError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("CIRCUIT_OPEN", message, facts);
   }
@@ -219,7 +219,7 @@ export type NoPrimaryReason =
 export class NoPrimaryError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "NoPrimaryError";
-  override readonly name = "NoPrimaryError";
+  declare readonly name: "NoPrimaryError";
   /** Why the call did not wait for a primary, or stopped waiting. */
   readonly because: NoPrimaryReason;
   constructor(message: string, because: NoPrimaryReason, facts: ErrorFacts = {}) {
@@ -232,7 +232,7 @@ export class NoPrimaryError extends HoldfastError {
 export class ExhaustedError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "ExhaustedError";
-  override readonly name = "ExhaustedError";
+  declare readonly name: "ExhaustedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("EXHAUSTED", message, facts);
   }
@@ -242,7 +242,7 @@ export class ExhaustedError extends HoldfastError {
 export class UnavailableError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "UnavailableError";
-  override readonly name = "UnavailableError";
+  declare readonly name: "UnavailableError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNAVAILABLE", message, facts);
   }
@@ -255,7 +255,7 @@ export class UnavailableError extends HoldfastError {
 export class AmbiguousWriteError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "AmbiguousWriteError";
-  override readonly name = "AmbiguousWriteError";
+  declare readonly name: "AmbiguousWriteError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("AMBIGUOUS_WRITE", message, { ...facts, executed: "unknown" });
   }
@@ -265,7 +265,7 @@ export class AmbiguousWriteError extends HoldfastError {
 export class KeyReusedError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "KeyReusedError";
-  override readonly name = "KeyReusedError";
+  declare readonly name: "KeyReusedError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("KEY_REUSED", message, facts);
   }
@@ -279,7 +279,7 @@ export class KeyReusedError extends HoldfastError {
 export class UnreadableOutcomeError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "UnreadableOutcomeError";
-  override readonly name = "UnreadableOutcomeError";
+  declare readonly name: "UnreadableOutcomeError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNREADABLE_OUTCOME", message, { executed: "yes", kind: "statement", ...facts });
   }
@@ -289,7 +289,7 @@ export class UnreadableOutcomeError extends HoldfastError {
 export class UnreplicatedWriteError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "UnreplicatedWriteError";
-  override readonly name = "UnreplicatedWriteError";
+  declare readonly name: "UnreplicatedWriteError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("UNREPLICATED_WRITE", message, { ...facts, executed: "yes" });
   }
@@ -299,7 +299,7 @@ export class UnreplicatedWriteError extends HoldfastError {
 export class ConflictError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "ConflictError";
-  override readonly name = "ConflictError";
+  declare readonly name: "ConflictError";
   /** The database's error code: a SQLSTATE such as `40001`. */
   declare readonly sqlState: string | undefined;
   constructor(message: string, sqlState: string | undefined, facts: ErrorFacts = {}) {
@@ -311,7 +311,7 @@ export class ConflictError extends HoldfastError {
 export class QueryError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "QueryError";
-  override readonly name = "QueryError";
+  declare readonly name: "QueryError";
   /** The database's error code: a SQLSTATE such as `23505`. */
   declare readonly sqlState: string | undefined;
   /** The database's secondary message, such as the key that violated a constraint. */
@@ -351,7 +351,7 @@ export class QueryError extends HoldfastError {
 export class RowCountError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "RowCountError";
-  override readonly name = "RowCountError";
+  declare readonly name: "RowCountError";
   /** The number of rows that the statement returned. */
   readonly rowCount: number;
   constructor(message: string, rowCount: number, facts: ErrorFacts = {}) {
@@ -364,7 +364,7 @@ export class RowCountError extends HoldfastError {
 export class InvalidRowError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "InvalidRowError";
-  override readonly name = "InvalidRowError";
+  declare readonly name: "InvalidRowError";
   /** The first column that does not fit; `undefined` if the schema has refused the row as a whole. */
   readonly column: string | undefined;
   constructor(message: string, column: string | undefined, facts: ErrorFacts = {}) {
@@ -380,7 +380,7 @@ export class InvalidRowError extends HoldfastError {
 export class AfterCommitError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "AfterCommitError";
-  override readonly name = "AfterCommitError";
+  declare readonly name: "AfterCommitError";
   constructor(thrown: readonly unknown[]) {
     super(
       "AFTER_COMMIT",
@@ -394,7 +394,7 @@ export class AfterCommitError extends HoldfastError {
 export class FailoverError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "FailoverError";
-  override readonly name = "FailoverError";
+  declare readonly name: "FailoverError";
   constructor(message: string, facts: ErrorFacts = {}) {
     super("FAILOVER", message, facts);
   }
@@ -404,7 +404,7 @@ export class FailoverError extends HoldfastError {
 export class StoreError extends HoldfastError {
   /** @internal */
   static override readonly holdfastClass: string = "StoreError";
-  override readonly name = "StoreError";
+  declare readonly name: "StoreError";
   /** Whether the store is overloaded. If so, wait before you try again. */
   readonly overloaded: boolean;
   constructor(message: string, facts: ErrorFacts & { readonly overloaded?: boolean } = {}) {

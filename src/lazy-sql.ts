@@ -23,7 +23,7 @@ import { sql, type SqlTag } from "./statement/sql-tag.ts";
 import { type LazyFragment, render, type SqlFragment, template } from "./statement/tag/fragment.ts";
 import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
 import { NothingToWrite } from "./statement/tag/rows.ts";
-import type { Transaction } from "./transaction.ts";
+import type { Queryable, Transaction } from "./transaction.ts";
 
 /** The rows of a statement of `lazySql`. `T` is the type of the list, as in postgres.js. */
 export type RowList<T = Row[]> = T & {
@@ -58,7 +58,8 @@ export interface LazySqlTag extends Pick<SqlTag, keyof SqlTag> {
  * const [user] = await sql`select name from users where id = ${1}`;
  * ```
  */
-export function lazySql(db: Holdfast | Session | Transaction | ReservedConnection): LazySqlTag {
+export function lazySql(on: Queryable): LazySqlTag {
+  const db = on as Handle; // checked here
   if (typeof db !== "object" || db === null || !(isClient(db) || "~statementOwner" in db)) {
     throw new UsageError(
       "lazySql() takes a client, a session, a transaction or a reserved connection of holdfast: lazySql(connect(url))",
@@ -95,7 +96,7 @@ function reportingHelpers(owner: SessionOwner): object | undefined {
 }
 
 /** What a statement is made on. */
-export type Handle = Parameters<typeof lazySql>[0];
+export type Handle = Holdfast | Session | Transaction | ReservedConnection;
 
 /** Runs a statement where the rules for tenants have placed it. */
 type Send<T> = (handle: Handle, statement: Sql, params?: readonly unknown[]) => Promise<T>;

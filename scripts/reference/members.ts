@@ -110,6 +110,8 @@ function memberOf(source: Source, node: ESTree.Node): Member | undefined {
   const named = { name: codeOf(source, node.key), source, doc: docOf(source, node), isOptional };
   const field = (type: ESTree.Node | undefined): Member | undefined =>
     type && { ...named, type, code: codeOf(source, type) };
+  // An error's `name` is described with its parent.
+  if (node.type === "PropertyDefinition" && node.declare && named.name === "name") return undefined;
   if (
     node.type === "PropertyDefinition" && !node.typeAnnotation && node.value?.type === "Literal"
   ) {

@@ -31,8 +31,14 @@ export interface RowSchema<Output> {
 
 /** What a {@link RowSchema} makes of a row: its output, or the issues that it has found. */
 export type RowVerdict<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
   | {
+    /** The row to return. */
+    readonly value: Output;
+    /** There are none. */
+    readonly issues?: undefined;
+  }
+  | {
+    /** The first step of the first one's path is taken as the column. */
     readonly issues: readonly {
       readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined;
     }[];

@@ -102,7 +102,7 @@ export class HoldfastError extends Error {
   }
 
   /** The name of the error's class, such as `QueryError`. */
-  override readonly name: string = "HoldfastError";
+  override readonly name: string;
   /** The stable error code, such as `DEADLINE`; docs/errors.md lists them all. */
   readonly code: ErrorCode;
   /**
@@ -145,6 +145,7 @@ export class HoldfastError extends Error {
 
   constructor(code: ErrorCode, message: string, facts: ErrorFacts = {}) {
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
+    this.name = new.target.holdfastClass;
     this.code = code;
     this.executed = facts.executed ?? "no";
     this.endpoint = facts.endpoint && declaredId(facts.endpoint);

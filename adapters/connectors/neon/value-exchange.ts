@@ -210,9 +210,7 @@ function encoding<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {
-    throw error instanceof Failure
-      ? error
-      : clientFailure(messageOf(error), undefined, "sent", "usable");
+    throw error instanceof Failure ? error : valueFailure(error);
   }
 }
 

@@ -13,8 +13,8 @@ import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import {
   alreadyEndedFailure,
   busy,
-  clientFailure,
   connectionFailure,
+  valueFailure,
 } from "../postgres/protocol/failure.ts";
 import { noResponse } from "./no-response.ts";
 
@@ -130,8 +130,6 @@ function encoded<R>(encode: () => R): R {
   try {
     return encode();
   } catch (error) {
-    if (error instanceof Failure) throw error;
-    const message = error instanceof Error ? error.message : String(error);
-    throw clientFailure(message, undefined, "sent", "usable");
+    throw error instanceof Failure ? error : valueFailure(error);
   }
 }

@@ -6,7 +6,7 @@
 
 import { UsageError } from "../../errors.ts";
 import { INVALID_INPUT } from "../../model/error.ts";
-import { logicalSeparator } from "./conditions.ts";
+import { keepTogether, logicalSeparator } from "./conditions.ts";
 import {
   checkedText,
   Fragment,
@@ -57,7 +57,7 @@ function withBounds(
   const logical = logicalSeparator(render(separator, dialect).text, dialect);
   if (logical === undefined) return undefined;
   const bounds: number[] = [];
-  joins.push({ separator: logical, bounds });
+  joins.push({ separator: logical, bounds, keepTogether });
   const bound = withRewrite(EMPTY, ({ textBefore }) => void bounds.push(textBefore.length));
   const all: unknown[] = [bound];
   for (const value of values) all.push(value, bound);

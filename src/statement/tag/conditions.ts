@@ -28,6 +28,8 @@ export interface LogicalJoin {
   readonly separator: LogicalSeparator;
   /** The positions at which its items begin and end, in turn. */
   readonly bounds: number[];
+  /** The renderer gets it from here, so that only a bundle with `sql.join` has this module. */
+  readonly keepTogether: typeof keepTogether;
 }
 
 /** `undefined`: the text is anything but one logical operator, with or without a `not` after it. */

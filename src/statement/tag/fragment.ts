@@ -11,7 +11,7 @@ import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
 import { partsOf } from "./backslashes.ts";
 import type { ColumnSettings } from "./column-case.ts";
-import { keepTogether, type LogicalJoin } from "./conditions.ts";
+import type { LogicalJoin } from "./conditions.ts";
 import { quoteName } from "../../model/values/spelling.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
@@ -273,7 +273,7 @@ export function render(
       }
     }
   }
-  return { text: joins.length === 0 ? text : keepTogether(text, joins, dialect), params };
+  return { text: joins[0]?.keepTogether(text, joins, dialect) ?? text, params };
 }
 
 /** The text and the parameters of a statement that `client` has rendered, as the digest of a first statement has them. */

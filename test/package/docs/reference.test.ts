@@ -8,6 +8,7 @@ import { entries } from "../../../scripts/api.ts";
 import { Holdfast } from "../../../src/holdfast.ts";
 import { ReservedConnection } from "../../../src/reserved.ts";
 import { Session } from "../../../src/session.ts";
+import { StatementRunner } from "../../../src/statement-runner.ts";
 import { Transaction } from "../../../src/transaction.ts";
 import { referencePages } from "./blocks.ts";
 
@@ -23,7 +24,8 @@ describe("docs/api/holdfast.md", () => {
     { variable: "tx", type: Transaction },
     { variable: "connection", type: ReservedConnection },
   ])("has a heading for exactly the named members of $variable", ({ variable, type }) => {
-    const names = Object.getOwnPropertyNames(type.prototype).filter((name) =>
+    const all = [type, StatementRunner].flatMap((one) => Object.getOwnPropertyNames(one.prototype));
+    const names = [...new Set(all)].filter((name) =>
       name !== "constructor" && !name.startsWith("~")
     );
     const headings = api.match(new RegExp(`(?<=^#### ${variable}\\.)\\w+$`, "gm"));
@@ -57,6 +59,7 @@ describe("docs/api/holdfast.md", () => {
 interface DocMember {
   name: string;
   isOverride?: boolean;
+  tsType?: { kind: string };
   jsDoc?: { tags?: { kind: string }[] };
 }
 interface DocSymbol {
@@ -76,8 +79,8 @@ async function symbolsOf(file: string): Promise<DocSymbol[]> {
     );
 }
 
-function isPublic({ name, jsDoc, isOverride }: DocMember): boolean {
-  if (isOverride && name === "name") return false;
+function isPublic({ name, jsDoc, isOverride, tsType }: DocMember): boolean {
+  if (name === "name" && (isOverride || tsType?.kind === "literal")) return false;
   return !/^[#[~]/.test(name) && !jsDoc?.tags?.some(({ kind }) => kind === "internal");
 }
 

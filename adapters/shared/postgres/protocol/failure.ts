@@ -225,14 +225,13 @@ export function busy(): Failure {
 
 /** Wraps an error from encoding a parameter. The statement was not sent. */
 export function unencodable(index: number, error: unknown): Failure {
-  const message = `Parameter ${index + 1} cannot be written for its type: ${messageOf(error)}`;
-  // No request has a value such as a `Map`: the code says that the program is wrong.
-  return clientFailure(
-    message,
-    error instanceof FlawedValue ? "PARAMETER" : undefined,
-    "sent",
-    "usable",
-  );
+  return valueFailure(error, `Parameter ${index + 1} cannot be written for its type: `);
+}
+
+/** The same for any of the parameters. Without a code it counts as invalid input, and no request has a value such as a `Map`. */
+export function valueFailure(error: unknown, prefix = ""): Failure {
+  const code = error instanceof FlawedValue ? "PARAMETER" : undefined;
+  return clientFailure(prefix + messageOf(error), code, "sent", "usable");
 }
 
 /** Wraps an error from decoding a row. The statement has run. */
