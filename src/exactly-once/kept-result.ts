@@ -81,8 +81,9 @@ function parserOf({ endpoints }: ExactlyOnceClient, endpoint = ""): Connector | 
 }
 
 /** How this runtime makes dates and buffers. */
-export function makersIn({ dateOf, bufferOf }: Runtime): Makers {
+export function makersIn({ dateOf, temporalOf, bufferOf }: Runtime): Makers {
   return {
+    temporalOf,
     dateOf: dateOf ?? ((epochMs): unknown => epochMs),
     bufferOf: bufferOf ?? ((bytes): Uint8Array => bytes),
   };

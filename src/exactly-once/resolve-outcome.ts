@@ -191,7 +191,7 @@ export function parseOutcome<T>(
     const why = error instanceof Unkeepable
       ? `was stored by a newer version of holdfast: ${UPDATE}`
       : error instanceof Unparsable
-      ? "has rows that this client cannot parse: ask with the connector and the type parsers of the first call"
+      ? "has values that this client cannot parse: use the runtime, connector and type parsers of the first call"
       : "is not as holdfast stored it: check the result in your own tables";
     // No cause: the message of JSON.parse shows some of the text.
     throw withToken(

@@ -10,6 +10,8 @@ import type { StoredRows } from "../../model/row-texts.ts";
 import { ExactNumber } from "../../model/values/exact-number.ts";
 import { hexOf } from "../../model/values/spelling.ts";
 import { hasDateTag } from "../../model/values/parameter-rule.ts";
+import { temporalName } from "../../model/values/temporal.ts";
+import type { Runtime } from "../../ports/runtime.ts";
 
 /** A deeper value has a circular reference, or is not worth storing (our choice). */
 const MAX_DEPTH = 100;
@@ -19,7 +21,7 @@ type Json = null | boolean | number | string | Json[] | { readonly [key: string]
 /** The value cannot be stored. The message names the place in it and what stands there. */
 export class Unkeepable extends Error {}
 
-/** The stored texts of rows cannot be parsed: the connector has no parsers, or one of them has thrown. */
+/** Stored texts cannot be parsed: the connector has no parsers, one has thrown, or the runtime lacks Temporal. */
 export class Unparsable extends Error {}
 
 /** The value as text. Throws an {@link Unkeepable}. */
@@ -32,7 +34,10 @@ export function encodeTexts(result: object, rows: StoredRows): string {
   return JSON.stringify(tagged("texts", toJson([result, rows], "value", 0)));
 }
 
-/** Whether `decode` would give the value back with all its classes. Of a subclass of `Date` it makes a `Date`. */
+/**
+ * Whether `decode` would give the value back with all its classes, in every release and runtime. Of a subclass of `Date` it
+ * makes a `Date`, and a Temporal value needs a runtime that has Temporal.
+ */
 export function isPlain(value: unknown, depth = 0): boolean {
   if (typeof value === "function" || typeof value === "symbol" || depth > MAX_DEPTH) return false;
   if (typeof value !== "object" || value === null || value instanceof ExactNumber) return true;
@@ -53,6 +58,7 @@ function prototypesOf(value: object): number {
 export interface Makers {
   /** From milliseconds since 1970. */
   readonly dateOf: (epochMs: number) => unknown;
+  readonly temporalOf?: Runtime["temporalOf"];
   readonly bufferOf: (bytes: Uint8Array) => Uint8Array;
   /** Absent: no connector of the client parses stored texts. */
   readonly rowsOf?: ((rows: StoredRows) => unknown[]) | undefined;
@@ -98,6 +104,8 @@ function objectToJson(value: object, path: string, depth: number): Json {
     // By a method that only a Buffer has: the class is not known here.
     return tagged("readUInt8" in value ? "buffer" : "bytes", hexOf(value));
   }
+  const name = temporalName(value);
+  if (name) return tagged("temporal", [name, (value as { toJSON(): string }).toJSON()]);
   const prototype: unknown = Object.getPrototypeOf(value);
   // Not by identity: under Jest, what Node makes (`response.json()`) has another `Object.prototype`.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
@@ -139,6 +147,8 @@ function fromTagged(tag: string, is: Json, makers: Makers): unknown {
       return undefined;
     case "date":
       return makers.dateOf(Number(is ?? Number.NaN));
+    case "temporal":
+      return madeTemporal(is as [string, string], makers);
     case "bytes":
       return bytesOf(text);
     case "buffer":
@@ -156,6 +166,12 @@ function fromTagged(tag: string, is: Json, makers: Makers): unknown {
     default:
       throw new Unkeepable("A later version has stored the value");
   }
+}
+
+function madeTemporal([name, text]: readonly [string, string], makers: Makers): unknown {
+  const value = makers.temporalOf?.(name, text);
+  if (!value) throw new Unparsable();
+  return value;
 }
 
 function parsed(rows: StoredRows, { rowsOf }: Makers): unknown[] {
