@@ -329,7 +329,7 @@ export interface HoldfastOptions {
   readonly alerts?: AlertOptions | false;
   /**
    * Converts the keys of `sql.insert` and `sql.update` to column names. `"snake"` writes `displayName` as `display_name`,
-   * the reverse of `transform: "camel"`. A function returns the column of a key.
+   * as `transform: "camelColumns"` does by itself. A function returns the column of a key.
    * @default none: a key is the column's name
    */
   readonly columnCase?: "snake" | ((key: string) => string);

@@ -34,7 +34,11 @@ import { refuseIgnoredOptions } from "../../shared/postgres/connecting/ignored-t
 import { withProtection } from "./protection.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { parseStoredRows } from "../../shared/postgres/types/stored-rows.ts";
-import { columnOfKeyIn, readTransform } from "../../shared/postgres/types/transform.ts";
+import {
+  columnOfKeyIn,
+  expandTransform,
+  readTransform,
+} from "../../shared/postgres/types/transform.ts";
 import type { CustomType } from "../../shared/postgres/types/type-map.ts";
 import { MAX_PARAMS, transformOf } from "./values.ts";
 import { mayPrerender } from "../../shared/runtimes/prerender.ts";
@@ -128,15 +132,15 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
   if (typeof options !== "object" || options === null) {
     return [{ path: "", value: typeof options, allowed: "a URL or an object of options" }];
   }
-  // `url` and a string as `transform` are options of `holdfast/postgres`. postgres.js would silently ignore them.
+  // `url` and any other string as `transform` are options of `holdfast/postgres`. postgres.js would silently ignore them.
   if ("url" in options) {
     return [{ path: "url", value: "an option", allowed: "the URL as the first argument" }];
   }
-  if ("transform" in options && typeof options.transform === "string") {
+  if ("transform" in options && typeof expandTransform(options.transform) === "string") {
     return [{
       path: "transform",
       value: "a string",
-      allowed: "a postgres.js transform, such as postgres.camel",
+      allowed: '"camelColumns", or a postgres.js transform such as postgres.camel',
     }];
   }
   const invalid = [...timestampProblems(target.options.timestamp)];

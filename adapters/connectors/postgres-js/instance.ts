@@ -13,6 +13,7 @@ import {
   serverFailure,
   socketFailure,
 } from "../../shared/postgres/protocol/failure.ts";
+import { expandTransform } from "../../shared/postgres/types/transform.ts";
 
 /** The pool options of postgres.js. They are refused, because holdfast has its own connection pool. */
 export const POOL_OPTIONS = ["max", "min", "idle_timeout", "max_lifetime", "onclose"] as const;
@@ -29,10 +30,14 @@ export type PostgresJsOptions =
   & {
     /** The time zone of a `Date` in a `timestamp` or `date` column. The same option as in `holdfast/postgres`. */
     timestamp?: "utc" | "local";
+    /** A transform of postgres.js, or `"camelColumns"` as in `holdfast/postgres`. */
+    transform?:
+      | NonNullable<postgres.Options<Record<string, postgres.PostgresType>>["transform"]>
+      | "camelColumns";
   }
   & Omit<
     postgres.Options<Record<string, postgres.PostgresType>>,
-    "max" | "min" | "idle_timeout" | "max_lifetime" | "onclose"
+    "max" | "min" | "idle_timeout" | "max_lifetime" | "onclose" | "transform"
   >;
 
 /** The module, URL and options from which postgres.js instances are created. */
@@ -56,6 +61,7 @@ export function newInstance(
 ): postgres.Sql {
   const all = {
     ...options,
+    transform: expandTransform(options.transform ?? {}),
     ...overrides,
     max: 1,
     min: 0,

@@ -40,6 +40,7 @@ import { formatOf } from "../../shared/postgres/types/stored-format.ts";
 import { withDates } from "../../shared/postgres/sql/date-parameters.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import {
+  expandTransform,
   readTransform,
   type Transform,
   type TransformColumn,
@@ -117,7 +118,8 @@ export class ValueConverter {
   readonly #transform: Pick<Transform, "value" | "row">;
 
   constructor(options: PostgresJsOptions, settings: OutputSettings) {
-    const { types = {}, transform = {}, timestamp } = options;
+    const { types = {}, timestamp } = options;
+    const transform = expandTransform(options.transform ?? {});
     // The cast is safe: `TypeMap` accepts type definitions with missing members.
     const codecs = this.codecs = new TypeMap(
       types as Record<string, CustomType>,

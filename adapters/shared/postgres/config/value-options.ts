@@ -9,7 +9,12 @@ import {
   valueOption,
   type ValueOptionsByName,
 } from "../../../../src/ports/value-options.ts";
-import { caseOf, readTransform, type TransformOption } from "../types/transform.ts";
+import {
+  caseOf,
+  expandTransform,
+  readTransform,
+  type TransformOption,
+} from "../types/transform.ts";
 import { readCommandLine } from "./command-line.ts";
 import type { CustomType } from "../types/type-map.ts";
 
@@ -24,7 +29,7 @@ export interface GivenValues {
 export function valueOptionsOf(given: GivenValues, startup?: object): ValueOptionsByName {
   return {
     types: typesOption(given.types ?? {}),
-    transform: transformOption(given.transform as TransformOption | undefined),
+    transform: transformOption(expandTransform(given.transform as TransformOption | undefined)),
     timestamp: valueOption(given.timestamp),
     ...startup && settingOptions(startup),
   };

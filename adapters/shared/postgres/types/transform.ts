@@ -8,6 +8,7 @@ import { quietly } from "../../../../src/model/quietly.ts";
 import type { Row } from "../../../../src/model/result.ts";
 import { ExactNumber, replaceExactNumbers } from "../../../../src/model/values/exact-number.ts";
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
+import { snakeCase } from "../../../../src/statement/tag/column-case.ts";
 import { sourceOf } from "../../web/exact-json.ts";
 import { setColumn } from "./set-column.ts";
 import { isJson } from "./type-oids.ts";
@@ -45,8 +46,11 @@ export interface TransformFunctions {
 }
 // oxlint-enable typescript/no-explicit-any
 
-/** `camel`, `pascal` and `kebab` convert column names and JSON keys from snake case. */
-export type TransformOption = "camel" | "pascal" | "kebab" | TransformFunctions;
+/**
+ * `camelColumns` converts column names from snake case, and the keys of `sql.insert` and `sql.update` back to it. `camel`,
+ * `pascal` and `kebab` convert the column names of results, and also the keys in JSON values.
+ */
+export type TransformOption = "camelColumns" | "camel" | "pascal" | "kebab" | TransformFunctions;
 
 /** The normalised form of the option. */
 export interface Transform {
@@ -64,18 +68,34 @@ const CASES: ReadonlyMap<string, (name: string) => string> = new Map([
   ["kebab", (name) => name.replaceAll("_", "-")],
 ]);
 
+/** An underscore stays unless a capital can replace it, so that `snakeCase` gives the column again: `line_2Text`. */
+function toReversibleCamel(name: string): string {
+  return name.replace(/(?<!^)_([^_])/g, (both, letter: string) => {
+    const capital = letter.toUpperCase();
+    return capital !== letter && capital.toLowerCase() === letter ? capital : both;
+  });
+}
+
+/** Replaces `"camelColumns"` with the functions that it stands for. */
+export function expandTransform<T>(given: T): Exclude<T, "camelColumns"> {
+  const column = { from: toReversibleCamel, to: snakeCase };
+  // The cast is safe: every type of the option that has this name has the functions too.
+  return (given === "camelColumns" ? { column } : given) as Exclude<T, "camelColumns">;
+}
+
 /** Normalises the option, and adds invalid or unsupported parts to `problems`. */
 export function readTransform(
-  given: TransformOption | undefined,
+  option: TransformOption | undefined,
   problems: ConnectorProblem[],
 ): Transform | undefined {
+  const given = expandTransform(option);
   const refuse = (path: string, value: string, allowed: string): undefined =>
     void problems.push({ path: `transform${path}`, value, allowed });
   if (given === undefined) return undefined;
   if (typeof given === "string") {
     const column = CASES.get(given);
     if (column === undefined) {
-      return refuse("", "an unknown value", `one of ${[...CASES.keys()].join(", ")}`);
+      return refuse("", "an unknown value", `one of camelColumns, ${[...CASES.keys()].join(", ")}`);
     }
     const value: Transform["value"] = (one, { type }) => isJson(type) ? withKeys(one, column) : one;
     return { column, value: Object.assign(value, { keys: true }), row: undefined };
@@ -127,7 +147,7 @@ const WITHOUT_JSON =
 
 /** The function `column.to` of a transform. `postgres.fromCamel` is a function that has the parts as members. */
 export function columnOfKeyIn(transform: unknown): ((key: string) => string) | undefined {
-  const to: unknown = Reflect.get(Object(Reflect.get(Object(transform), "column")), "to");
+  const to = (expandTransform(transform) as { column?: { to?: unknown } } | undefined)?.column?.to;
   return typeof to === "function" ? to as (key: string) => string : undefined;
 }
 

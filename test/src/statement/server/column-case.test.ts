@@ -1,8 +1,13 @@
 /** `columnCase` converts the keys of `sql.insert` and `sql.update`, and nothing else. */
 
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { type ClientOptions, connect } from "../../../../adapters/connectors/postgres/mod.ts";
+import {
+  type ClientOptions,
+  connect,
+  postgres,
+} from "../../../../adapters/connectors/postgres/mod.ts";
 import { lazySql, sql, tokenTableSql } from "../../../../mod.ts";
+import { VERSIONS } from "../../../adapters/connectors/postgres-js/versions.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
 
 describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
@@ -38,6 +43,52 @@ describe.skipIf(whyNoCluster())(`columnCase ${whyNoCluster() ?? ""}`, () => {
       expect((await db.query(read)).rows).toEqual([row, row]);
     },
   );
+
+  describe('transform: "camelColumns"', () => {
+    const transform = "camelColumns";
+    const WAYS = {
+      "the client's option": () => connect(cluster.primary.url(), { transform }),
+      ...Object.fromEntries(VERSIONS.map(({ version, postgresJs }) => [
+        `postgres.js ${version}`,
+        () => connect(postgresJs(cluster.primary.url(), { transform })),
+      ])),
+    };
+
+    test.for(Object.entries(WAYS))("with %s, a row is written back unchanged", async ([, open]) => {
+      await using db = open();
+      await db.query(`drop table if exists places;
+        create table places (das_übrige jsonb, point_x_y int, address_1 int, address1 int,
+          line_2_text int, _id int, a__b int, end_ int, gro_ß int);
+        insert into places values ('{"en_US": [{"a_b": 1}]}', 1, 2, 3, 4, 5, 6, 7, 8)`);
+      const { rows: [row = {}] } = await db.sql`select * from places`;
+      expect(row).toEqual({
+        dasÜbrige: { en_US: [{ a_b: 1 }] },
+        pointXY: 1,
+        address_1: 2,
+        address1: 3,
+        line_2Text: 4,
+        _id: 5,
+        a_B: 6,
+        end_: 7,
+        gro_ß: 8,
+      });
+      await db.sql`update places set ${sql.update(row)}`;
+      await db.sql`insert into places ${sql.insert(row)}`;
+      expect((await db.sql`select * from places`).rows).toEqual([row, row]);
+    });
+
+    test("columnCase replaces its conversion of keys", async () => {
+      await using db = connect(cluster.primary.url(), { transform, columnCase: String });
+      const { rows } = await db.sql`${insert({ keptAsIs: 1 })} returning "keptAsIs", point_x_y`;
+      expect(rows).toEqual([{ keptAsIs: 1, pointXY: null }]);
+    });
+
+    test("endpoints may differ in their driver, but not in the transform", async () => {
+      const url = cluster.primary.url(), own = postgres({ url, transform });
+      await connect([own, VERSIONS[0]!.postgresJs(url, { transform })]).close();
+      expect(() => connect([own, postgres({ url, transform: "camel" })])).toThrow("transform");
+    });
+  });
 
   test("it applies to every way to send a statement, also above the limit of parameters", async () => {
     const db = client(), one = insert({ displayName: "Ann" });
