@@ -8,6 +8,7 @@ import { isPackedColumn } from "../model/values/packed-column.ts";
 import { quietly } from "../model/quietly.ts";
 import { hexOf } from "../model/values/spelling.ts";
 import { hasDateTag } from "../model/values/parameter-rule.ts";
+import { temporalName } from "../model/values/temporal.ts";
 
 /** The depth to which the values of objects and arrays are searched. */
 const MAX_DEPTH = 5;
@@ -96,6 +97,10 @@ function textsOfElements(value: string, found: (text: string) => void): void {
 
 function textsOfObject(value: object, found: (text: string) => void, depth: number): void {
   if (isDate(value)) return textsOfDate(value, found);
+  // As PostgreSQL writes it.
+  if (temporalName(value)) {
+    found(`${value as unknown as string}`.replace("T", " ").replace("Z", ""));
+  }
   if (value instanceof ArrayBuffer) value = new Uint8Array(value);
   if (value instanceof Uint8Array) return found(hexOf(value.subarray(0, MAX_BYTES)));
   if (depth === 0) found(attempted(() => JSON.stringify(value)));

@@ -246,6 +246,7 @@ export class NeonConnection extends HealthChecks implements Connection {
           statements,
           options,
           option: target.timestamp,
+          temporal: target.temporal,
           zone: () => zoneOfSettings(settings?.entries) ?? zoneOfSettings(target.startup?.settings),
           isOnSession: false,
           lookups,
@@ -304,6 +305,7 @@ export class NeonConnection extends HealthChecks implements Connection {
         statements,
         options,
         option: options.isInternal ? "utc" : target.timestamp,
+        temporal: target.temporal,
         zone: () => this.#holder?.session?.timeZone ?? zoneOfSettings(target.startup?.settings),
         isOnSession,
         lookups,
@@ -327,8 +329,9 @@ export class NeonConnection extends HealthChecks implements Connection {
 
   /** Internal queries do not use the application's type parsers. */
   #readingIn(zone: TimeZone = UTC, { isInternal }: Partial<NeonRunOptions> = {}): Reading {
-    const { types, timestamp } = this.#parts.target;
-    return { types: isInternal ? undefined : types, timestamp, zone };
+    const { types, timestamp, temporal } = this.#parts.target;
+    if (isInternal) return { types: undefined, timestamp, temporal: false, zone };
+    return { types, timestamp, temporal, zone };
   }
 
   /** Sends nothing if a statement is invalid. */

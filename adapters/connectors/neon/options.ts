@@ -12,6 +12,7 @@ import { isLoopback } from "../../shared/web/loopback.ts";
 import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
 import { type PgTypes, typesInUtc } from "../../shared/postgres/types/pg-values.ts";
+import { temporalProblems } from "../../shared/postgres/types/temporal.ts";
 import { timestampProblems } from "../../shared/postgres/types/timestamp-zone.ts";
 import { readUrl } from "./url.ts";
 import type { Rules } from "../../../src/ports/inspector.ts";
@@ -85,6 +86,8 @@ export interface NeonOptions {
    * @default a `timestamp` is in the zone of the server session, and a `date` is midnight in UTC; with `types`, `"local"`
    */
   readonly timestamp?: "utc" | "local";
+  /** Reads dates as Temporal values, as in `holdfast/postgres`. It is refused beside `types`. @default {false} */
+  readonly temporal?: boolean;
   /**
    * Parsers for column values, as in `@neondatabase/serverless`. Pass that package's `types`, or an object such as
    * `{ getTypeParser: (type) => type === 1186 ? String : types.getTypeParser(type) }`.
@@ -118,6 +121,7 @@ export interface NeonTarget {
   readonly fetch: Fetch | undefined;
   readonly webSocket: WebSocketClass | undefined;
   readonly timestamp: NeonOptions["timestamp"];
+  readonly temporal: boolean;
   readonly types: PgTypes | undefined;
   readonly valueOptions: () => ValueOptionsByName;
 }
@@ -134,6 +138,7 @@ export const OPTION_TYPES: Rules<NeonOptions> = {
   webSocket: "function",
   types: "object",
   timestamp: "string",
+  temporal: "boolean",
 };
 
 /** Validates and resolves the options. Never throws: invalid options are returned in `problems`. */
@@ -145,7 +150,11 @@ export function readOptions(
   if (options.url === undefined && problems.length === 0) {
     problems.push({ path: "url", value: "none", allowed: "the endpoint's connection string" });
   }
-  problems.push(...timestampProblems(options.timestamp));
+  problems.push(...timestampProblems(options.timestamp), ...temporalProblems(options.temporal));
+  if (options.temporal && options.types) {
+    const allowed = "no value beside types, whose parsers read every type";
+    problems.push({ path: "temporal", value: "true", allowed });
+  }
   if (options.types !== undefined && typeof options.types.getTypeParser !== "function") {
     const allowed = "`types` of @neondatabase/serverless, or an object with getTypeParser(type)";
     problems.push({ path: "types", value: "an object without getTypeParser", allowed });
@@ -179,6 +188,7 @@ function targetOf(
     webSocket: options.webSocket,
     // The parsers of Neon's driver read dates in the zone of the process.
     timestamp: options.timestamp ?? (options.types && "local"),
+    temporal: options.temporal === true,
     types: options.timestamp === "utc" ? typesInUtc(options.types) : options.types,
     valueOptions: () => ({
       ...valueOptionsOf(options),
@@ -194,7 +204,7 @@ function targetOf(
   };
 }
 
-function valueOptionsOf({ types, timestamp }: Partial<NeonOptions>): ValueOptionsByName {
+function valueOptionsOf({ types, timestamp, temporal }: Partial<NeonOptions>): ValueOptionsByName {
   const unset = valueOption(undefined);
   return {
     // The method of a class is no member of its instance.
@@ -202,6 +212,7 @@ function valueOptionsOf({ types, timestamp }: Partial<NeonOptions>): ValueOption
       ? customTypes("pg", { ...types, read: Reflect.get(types, "getTypeParser") })
       : unset,
     timestamp: timestamp || !types ? valueOption(timestamp) : { ...unset, effect: "local" },
+    temporal: valueOption(temporal === true),
     transform: unset,
   };
 }

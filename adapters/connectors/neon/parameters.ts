@@ -17,8 +17,10 @@ import { jsonParameters, untypedStatement } from "../../shared/postgres/sql/unty
 import { writeInstant } from "../../shared/postgres/types/dates.ts";
 import { isDate } from "../../shared/postgres/types/is-date.ts";
 import { encode, encodeInUtc } from "../../shared/postgres/types/pg-values.ts";
+import { temporalDateType } from "../../shared/postgres/types/temporal.ts";
 import type { TimeZone } from "../../shared/postgres/types/time-zone.ts";
 import { isDay, type TimestampZone } from "../../shared/postgres/types/timestamp-zone.ts";
+import { TIMESTAMPTZ } from "../../shared/postgres/types/type-oids.ts";
 import {
   type UntypedEncoder,
   untypedEncoder,
@@ -38,8 +40,9 @@ export type TypeKinds = ReadonlyMap<number, TypeKind>;
 const EMPTY_ARRAY = "{\f}";
 
 /** Whether the text of a value may depend on a time zone. A `toPostgres()` may return a `Date`. */
-export function mayHoldDate(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some(mayHoldDate);
+export function mayHoldDate(value: unknown, temporal: boolean): boolean {
+  if (Array.isArray(value)) return value.some((one) => mayHoldDate(one, temporal));
+  if (temporal && temporalDateType(value) === TIMESTAMPTZ) return true;
   return isDate(value) || hasMethod(value, "toPostgres") && !hasMethod(value, "toJSON");
 }
 
@@ -65,10 +68,11 @@ export function needsTypes(
 export function encodeStatement(
   { text, params }: BoundText,
   zone: TimeZone | TimestampZone,
-  described?: TypeKinds,
+  described: TypeKinds | undefined,
+  temporal: boolean,
 ): Pick<EncodedStatement, "text" | "params"> {
   const inZone = typeof zone !== "string"
-    ? untypedEncoder((date) => zone.isoText(date))
+    ? untypedEncoder((date) => zone.isoText(date), temporal ? zone : undefined)
     : zone === "utc"
     ? encodeInUtc
     : encode;

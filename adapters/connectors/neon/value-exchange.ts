@@ -38,6 +38,8 @@ export interface Exchange {
   readonly options: Partial<RunOptions>;
   /** The option `timestamp`. */
   readonly option: TimestampZone | undefined;
+  /** The option `temporal`. */
+  readonly temporal: boolean;
   /** The zone that a session has reported so far, or that settings give to the request. */
   readonly zone: () => TimeZone | undefined;
   /** On a session, an error may abort a transaction. Over HTTP, a request that has failed has changed nothing. */
@@ -61,10 +63,11 @@ export interface ZonedAnswers {
 
 /** Rejects only with a `Failure`. */
 export async function exchangeValues(exchange: Exchange): Promise<ZonedAnswers> {
-  const { statements, options, option, lookups } = exchange;
+  const { statements, options, option, temporal, lookups } = exchange;
   const text = statements[0]?.text ?? "";
-  // A caller of raw rows needs the zone only to pass it on (`typed-format.ts`).
-  const readsDates = !option && (options.raw !== true || options.limit?.values !== undefined);
+  // A caller of raw rows or of Temporal values needs the zone only to pass it on (`typed-format.ts`).
+  const makesDates = options.raw !== true && !temporal;
+  const readsDates = !option && (makesDates || options.limit?.values !== undefined);
   const expectsZone = readsDates && lookups.expectsTimestamps(text);
   const answers =
     await (expectsZone || statements.some(hasObjects)
@@ -92,9 +95,9 @@ async function sendWithLookups(
   exchange: Exchange,
   expectsZone: boolean,
 ): Promise<readonly Answer[]> {
-  const { statements, option, lookups } = exchange;
+  const { statements, option, temporal, lookups } = exchange;
   const writesDates = !option &&
-    encoding(() => statements.some(({ params }) => params.some(mayHoldDate)));
+    encoding(() => statements.some(({ params }) => mayHoldDate(params, temporal)));
   let zone = exchange.zone() ?? lookups.zone;
   const askZone = (): Promise<TimeZone> => before(exchange, () => lookups.askZone(exchange.ask));
   if (!zone && (writesDates || expectsZone) && mayCheck(exchange)) {
@@ -125,7 +128,7 @@ async function sendIn(
   zone: TimeZone,
   check?: EncodedStatement,
 ): Promise<readonly Answer[]> {
-  const { statements, option, options, isOnSession, lookups } = exchange;
+  const { statements, option, temporal, options, isOnSession, lookups } = exchange;
   const zones = zonesOf(statements, zone);
   const parsedBy = options.settings?.entries.filter(([name]) => PARSE_SETTINGS.includes(name))
     .join();
@@ -134,13 +137,15 @@ async function sendIn(
     for (const [at, statement] of statements.entries()) {
       // The days of `holdfast/remote` are midnight in UTC, whatever the option says.
       const isOfRemote = option !== undefined && options.limit?.values?.name === "typed";
-      const own = isOfRemote ? zoneOfOption(option) : option ?? zones[at] ?? zone;
+      const own = option && (isOfRemote || temporal)
+        ? zoneOfOption(option)
+        : option ?? zones[at] ?? zone;
       const key = `${parsedBy}\0${statement.text}`;
       let types = hasFailed ? undefined : lookups.typesOf(key);
       if (!types && encoding(() => needsTypes(statement, own, !isOnSession && !hasFailed))) {
         types = await describe(exchange, key, statement.text);
       }
-      all.push(encoding(() => encodeStatement(statement, own, types)));
+      all.push(encoding(() => encodeStatement(statement, own, types, temporal)));
     }
     return all;
   };

@@ -12,6 +12,7 @@ import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { parseLazily, rowBytes } from "../../shared/postgres/types/rows/unread-text.ts";
 import { answerOf } from "../../shared/postgres/protocol/answer.ts";
 import { unreadable } from "../../shared/postgres/protocol/failure.ts";
+import { readArray } from "../../shared/postgres/types/arrays.ts";
 import { dateDecoder, type Decoders } from "../../shared/postgres/types/codecs.ts";
 import { PG_PARSERS } from "../../shared/postgres/types/pg-values.ts";
 import {
@@ -19,8 +20,10 @@ import {
   storedZone,
   type TextFormat,
 } from "../../shared/postgres/types/stored-format.ts";
+import { temporalDecoder } from "../../shared/postgres/types/temporal.ts";
 import type { TimeZone } from "../../shared/postgres/types/time-zone.ts";
 import { zoneOfOption } from "../../shared/postgres/types/timestamp-zone.ts";
+import { DATE_TYPES, ELEMENT_TYPES } from "../../shared/postgres/types/type-oids.ts";
 import type { NeonTarget } from "./options.ts";
 import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 
@@ -28,7 +31,7 @@ import { newRow, setColumn } from "../../shared/postgres/types/set-column.ts";
 export type RowReader = (texts: RawRow) => Row | undefined;
 
 /** How the rows of one result are read. */
-export interface Reading extends Pick<NeonTarget, "types" | "timestamp"> {
+export interface Reading extends Pick<NeonTarget, "types" | "timestamp" | "temporal"> {
   /** The session's zone. */
   readonly zone: TimeZone;
 }
@@ -51,15 +54,20 @@ export function withValues(answer: Answer, reading: Reading, options: DriverOpti
 
 /** Decodes rows that were stored with an idempotency key. */
 export function parseStoredRows(
-  { types, timestamp }: NeonTarget,
+  target: NeonTarget,
   { fields, texts, format }: StoredRows,
   options: DriverOptions,
 ): Row[] {
-  const decode = rowDecoder(fields, { types, timestamp, zone: storedZone(format) }, options);
+  const decode = rowDecoder(fields, { ...target, zone: storedZone(format) }, options);
   return texts.map((ofRow) => decode(ofRow, false));
 }
 
-function parserOf(type: number, { types, timestamp, zone }: Reading): Decoders[number] {
+function parserOf(type: number, { types, timestamp, temporal, zone }: Reading): Decoders[number] {
+  const element = ELEMENT_TYPES.get(type);
+  if (temporal && DATE_TYPES.includes(element ?? type)) {
+    const read = temporalDecoder(element ?? type);
+    return element === undefined ? read : (text) => readArray(text, read);
+  }
   if (types !== undefined) return types.getTypeParser(type, "text");
   return (timestamp === undefined ? dateDecoder(type, zone.dateOf) : undefined) ?? PG_PARSERS[type];
 }

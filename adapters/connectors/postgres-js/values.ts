@@ -124,7 +124,7 @@ export class ValueConverter {
     const codecs = this.codecs = new TypeMap(
       types as Record<string, CustomType>,
       settings,
-      timestamp,
+      { timestamp },
     );
     const all = { ...types };
     for (const [name, type] of Object.entries(types)) {

@@ -36,7 +36,7 @@ export type ClientOptions =
  */
 export type ValueOptions = Pick<
   PostgresOptions,
-  "types" | "transform" | "timestamp" | "connection"
+  "types" | "transform" | "timestamp" | "temporal" | "connection"
 >;
 
 /**
@@ -73,7 +73,7 @@ export function connect(
     ifUnset: IF_UNSET,
     ownOptions: CACHE_OPTIONS,
     values: {
-      names: ["types", "transform", "timestamp", "connection"] satisfies (keyof ValueOptions)[],
+      names: VALUE_OPTIONS satisfies readonly (keyof ValueOptions)[],
       problemsOf: (values) => readOptions(values).problems,
     },
     connectorOf: (one, path, values, first) =>
@@ -85,6 +85,7 @@ export function connect(
   return connectWith(driver, target, options);
 }
 
+const VALUE_OPTIONS = ["types", "transform", "timestamp", "temporal", "connection"] as const;
 const CACHE_OPTIONS = ["cached", "fresh"] as const;
 const IF_UNSET = "a connection string or a Hyperdrive binding";
 

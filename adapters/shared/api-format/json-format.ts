@@ -19,6 +19,7 @@ import {
   isJson,
   TIMESTAMPTZ,
 } from "../postgres/types/type-oids.ts";
+import { declaredAs } from "../postgres/types/typed-value.ts";
 import { knownText } from "../postgres/types/value-text.ts";
 import { parseExactly } from "../web/exact-json.ts";
 import { UnreadValue } from "../../../src/model/result-limit.ts";
@@ -77,8 +78,7 @@ function withUndeclaredBooleans(text: string, params: readonly unknown[]): reado
   const columns = columnValues(text), casts = jsonParameters(text), once = usedOnce(text);
   return params.map((value, i) =>
     typeof value === "boolean" && (casts.has(i) || (columns.has(i + 1) && once(i)))
-      // oxlint-disable-next-line unicorn/no-thenable -- the shape of postgres.js's `sql.typed()` (`typed-value.ts`)
-      ? { value, type: 0, then: String }
+      ? declaredAs(value, 0)
       : value
   );
 }

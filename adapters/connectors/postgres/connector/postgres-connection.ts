@@ -100,7 +100,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const { target, ownTypes } = this.#parts = parts;
     const isHyperdrive = target.hyperdrive !== undefined;
     const status = new SessionStatus(isHyperdrive, parts.lastLogin.zone);
-    const types = new TypeMap(target.types, status, target.timestamp, ownTypes);
+    const types = new TypeMap(target.types, status, target, ownTypes);
     this.#pipeline = new Pipeline({
       ...parts,
       status,

@@ -14,12 +14,16 @@ const TEXT: Rule = { maxLength: Infinity, allowed: "a string" };
 /** Returns all problems, so that one error message can list every invalid option. */
 export function problemsOf(connector: unknown, options: unknown): ConnectorProblem[] {
   const inspector = new Inspector(kindOf);
-  const { transport, dialect, transactions, problems } = Object(connector) as Partial<Connector>;
+  const given = Object(connector) as Partial<Connector>;
+  const { transport, dialect, transactions, problems, valueOptions } = given;
   if (transport === "socket" && dialect === "postgres" && transactions === true) {
     inspector.problems.push(...problems ?? []);
   } else {
     const allowed = "a PostgreSQL socket connector, such as postgres(url) from holdfast/postgres";
     inspector.add("", "an invalid value", allowed);
+  }
+  if (valueOptions?.()["temporal"]?.value === true) {
+    inspector.add("temporal", "true", "no value with pooled(): RPC cannot carry Temporal values");
   }
   inspector.group("", options ?? {}, {
     by: objectWith("getByName", "a Durable Object's binding, such as env.POOL. See wrangler.toml"),

@@ -10,6 +10,7 @@ import type { Answer } from "../../../../src/model/result.ts";
 import type { ConnectionOptions } from "node:tls";
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
+import { temporalProblems } from "../types/temporal.ts";
 import { timestampProblems } from "../types/timestamp-zone.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
@@ -157,7 +158,13 @@ export interface PostgresOptions {
    * @default a `timestamp` is in the zone of the server session, and a `date` is midnight in UTC
    */
   readonly timestamp?: "utc" | "local";
-  /** Transforms column names, values or rows: `"camel"`, or functions in the format of postgres.js. */
+  /**
+   * Reads `timestamptz` as `Temporal.Instant`, `timestamp` as `Temporal.PlainDateTime` and `date` as `Temporal.PlainDate`,
+   * with microseconds. The runtime must have a global `Temporal`.
+   * @default {false}
+   */
+  readonly temporal?: boolean;
+  /** Transforms column names, values or rows: `"camelColumns"`, or functions in the format of postgres.js. */
   readonly transform?: TransformOption;
   /** Run-time settings sent at login, for example `{ search_path: "app" }`. */
   readonly connection?: Readonly<Record<string, string | number | boolean>>;
@@ -195,6 +202,7 @@ export interface Target {
   readonly loginQuery?: LoginQuery | undefined;
   readonly types: NonNullable<PostgresOptions["types"]>;
   readonly timestamp: PostgresOptions["timestamp"];
+  readonly temporal?: boolean | undefined;
   readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
   /** The options that shape values, as they were written. */
@@ -232,6 +240,7 @@ export const KINDS: Rules<PostgresOptions> = {
   keepAliveMs: { unit: "count", range: [0, 86_400_000] },
   types: "object",
   timestamp: "string",
+  temporal: "boolean",
   transform: "string object",
   connection: "object",
   onNotice: "function",
@@ -267,7 +276,7 @@ export function readOptions(
   // A URL alone has been checked by now.
   if (typeof given !== "string") {
     checkValues(options, (path, value, allowed) => problems.push({ path, value, allowed }));
-    problems.push(...timestampProblems(options.timestamp));
+    problems.push(...timestampProblems(options.timestamp), ...temporalProblems(options.temporal));
   }
   if (target.hyperdrive !== undefined) warnOfCache(options);
   const isMissing = problems.some(({ path }) => path === "hyperdrive");
@@ -370,12 +379,14 @@ function targetOf(
     startup: startupOf(options, url),
     types: options.types ?? {},
     timestamp: options.timestamp,
+    temporal: options.temporal,
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
     givenValues: {
       types: options.types,
       transform: options.transform,
       timestamp: options.timestamp,
+      temporal: options.temporal,
     },
   };
 }

@@ -15,6 +15,7 @@ const FOREIGN: readonly (readonly [RegExp, string])[] = [
   [/^dbname$/i, "database"],
   [/^hostaddr$/, "host"],
   [/^requireTenant$/, "a holdfast client: connect(url, { requireTenant })"],
+  [/^temporal$/, 'connect(url, { temporal }) of "holdfast/postgres"'],
   [/^(?:(?:current)?schema|search_?path)$/i, "connection: { search_path }"],
   [/^(?:default_transaction_)?read_?only$/i, "connection: { default_transaction_read_only: true }"],
   [/^(?:role|options|timezone|datestyle)$/i, "that name inside the option connection"],

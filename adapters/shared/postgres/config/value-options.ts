@@ -23,6 +23,7 @@ export interface GivenValues {
   readonly types?: object | undefined;
   readonly transform?: unknown;
   readonly timestamp?: string | undefined;
+  readonly temporal?: boolean | undefined;
 }
 
 /** `startup`: the settings that are sent at login, if they are known. */
@@ -31,6 +32,7 @@ export function valueOptionsOf(given: GivenValues, startup?: object): ValueOptio
     types: typesOption(given.types ?? {}),
     transform: transformOption(expandTransform(given.transform as TransformOption | undefined)),
     timestamp: valueOption(given.timestamp),
+    temporal: valueOption(given.temporal === true),
     ...startup && settingOptions(startup),
   };
 }

@@ -7,30 +7,48 @@
 
 import { quietly } from "../../../../src/model/quietly.ts";
 import type { BoundText } from "../../../../src/model/transaction.ts";
+import { isPackedColumn } from "../../../../src/model/values/packed-column.ts";
 import { writeInstant } from "../types/dates.ts";
+import { temporalDateText, temporalDateType } from "../types/temporal.ts";
 import type { TimeZone } from "../types/time-zone.ts";
 import { asIfCast, asTextIn, isDay, UndeclaredTime } from "../types/timestamp-zone.ts";
 import type { TypeMap } from "../types/type-map.ts";
 import { TIMESTAMPTZ } from "../types/type-oids.ts";
+import { declaredAs } from "../types/typed-value.ts";
 import { factsOf } from "./text-facts.ts";
 
 /** What to send in place of the statement, in the codecs' `sessionZone`. `undefined`: it is right as it is. */
 export function withDates(
   text: string,
-  params: readonly unknown[],
+  given: readonly unknown[],
   codecs: TypeMap,
 ): BoundText | undefined {
-  const { option, sessionZone } = codecs;
+  const { option, temporal, sessionZone } = codecs;
+  const hasTemporal = temporal && given.some(temporalDateType);
+  const params = hasTemporal ? withTemporalTypes(given, codecs) : given;
+  const otherwise = hasTemporal ? { text, params } : undefined;
   if (option !== undefined) return { text, params: params.map((one) => asTextIn(option, one)) };
   if (sessionZone.isUtc) {
     // A text saves the Describe that the type of an undeclared time would need.
-    if (!params.some(suitsEveryType)) return undefined;
+    if (!params.some(suitsEveryType)) return otherwise;
     return { text, params: params.map((one) => suitsEveryType(one) ? one.toString() : one) };
   }
   const day = params.find(isDay);
   // A user's serializer may give a `Date` another meaning.
   const meansDay = day && quietly(() => codecs.encode(day, TIMESTAMPTZ)) === writeInstant(day);
-  return meansDay ? withUndeclaredDays(text, params, sessionZone) : undefined;
+  return meansDay ? withUndeclaredDays(text, params, sessionZone) : otherwise;
+}
+
+/** Declares Temporal's values, which saves a Describe. With the option `timestamp`, an instant is a text, like a `Date`. */
+function withTemporalTypes(params: readonly unknown[], codecs: TypeMap): unknown[] {
+  return params.map((value, i) => {
+    const type = temporalDateType(value);
+    // The parameter before a packed column has to get the type of that column.
+    if (!type || isPackedColumn(params[i + 1])) return value;
+    return codecs.option && type === TIMESTAMPTZ
+      ? temporalDateText(value as object, codecs.parameterZone)
+      : declaredAs(value, type);
+  });
 }
 
 function suitsEveryType(value: unknown): value is UndeclaredTime {

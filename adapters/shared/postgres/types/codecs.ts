@@ -6,11 +6,13 @@
 
 import { isJsonValue } from "../../../../src/model/values/json-value.ts";
 import { hasMethod, jsonOf, kindOf } from "../../../../src/model/values/parameter-rule.ts";
+import { temporalName } from "../../../../src/model/values/temporal.ts";
 import { parseDocument, parseJson } from "../../web/exact-json.ts";
 import { readArray, writeArray } from "./arrays.ts";
 import { isoText, type OutputSettings } from "./date-styles.ts";
 import { dateText } from "./date-texts.ts";
 import { readDate, readInstant, readUtc, type WallClock } from "./dates.ts";
+import { temporalDateText, temporalDecoder } from "./temporal.ts";
 import { type TimeZone, UTC } from "./time-zone.ts";
 import { type TimestampZone, UndeclaredTime, writeFor, writeIn } from "./timestamp-zone.ts";
 import {
@@ -101,6 +103,8 @@ export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
 export interface DateContext {
   /** The option `timestamp`. */
   readonly option?: TimestampZone | undefined;
+  /** The option `temporal`. */
+  readonly temporal?: boolean | undefined;
   /** Of the session whose rows are read. */
   readonly settings?: OutputSettings | undefined;
   /** The zone in which the statement that is being encoded will run, or that of the option. */
@@ -109,7 +113,7 @@ export interface DateContext {
 
 /** The codecs of date, timestamp and timestamptz. A number is milliseconds since 1970. */
 export function dateCodecs(context: DateContext): (readonly [number, Codec])[] {
-  const { option, settings } = context;
+  const { option, temporal, settings } = context;
   const read = option === "local"
     ? readDate
     : option === "utc" || settings === undefined
@@ -122,20 +126,20 @@ export function dateCodecs(context: DateContext): (readonly [number, Codec])[] {
     const encode: Encoder = withToPostgres((given) => {
       if (given instanceof Date) return write(given);
       if (given instanceof UndeclaredTime) return given.textFor(type, context.parameterZone);
-      const value = typeof given === "object" ? timeOf(given) : given;
+      const zone = temporal && type !== TIMESTAMPTZ ? context.parameterZone : undefined;
+      const value = typeof given === "object" ? timeOf(given, zone) : given;
       if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
       if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
       return Math.abs(value) === Infinity ? String(value) : write(new Date(value));
     });
-    return [type, { decodeText, encode }];
+    return [type, { decodeText: temporal ? temporalDecoder(type, settings) : decodeText, encode }];
   });
 }
 
-/** The milliseconds or the text of an object of a date library. */
-function timeOf(value: unknown): unknown {
-  if (Array.isArray(value)) return value.length === 1 ? timeOf(value[0]) : undefined;
-  // PostgreSQL does not read annotations such as `[Europe/Berlin]`. The offset before them gives the instant.
-  if (kindOf(value).startsWith("Temporal.")) return String(value).replace(/\[.*/, "");
+/** The milliseconds or the text of an object of a date library. `zone`: as for `temporalDateText`. */
+function timeOf(value: unknown, zone: TimeZone | undefined): unknown {
+  if (Array.isArray(value)) return value.length === 1 ? timeOf(value[0], zone) : undefined;
+  if (temporalName(value)) return temporalDateText(value as object, zone);
   if (!hasMethod(value, "valueOf")) return value;
   const convert = Reflect.get(value, Symbol.toPrimitive) as ((hint: string) => unknown) | undefined;
   const time = convert && kindOf(value) !== "Date"

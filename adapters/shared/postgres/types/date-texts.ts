@@ -10,6 +10,7 @@ import { MAX_DATE_TEXT_LENGTH } from "./limits.ts";
 
 /** `2026`, `2026-11`, and a year that is 0 or has a sign (ECMAScript, "Date Time String Format"). */
 const SHORT_OR_SIGNED = /^(?:\d{4}(?:-\d\d)?|(?:[+-]\d{6}|0000)(?:-\d\d){0,2})(?:T\d\d:.*)?$/;
+const SIGNED_WITHOUT_ZONE = /^(?:[+-]\d{6}|0000)-\d\d-\d\dT[\d:.]+$/;
 /** Begins like a date, and is not in the full ISO form. This is the only test for most strings. */
 const CANDIDATE =
   /^(?!(?!0000)\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::[\d.]+)?(?:Z|[+-][\d:]+)?)?$)\s*(?:[+-]?\d{1,6}(?:\b|T)|(?:jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun)[a-z]*[\s,./-].*\d\d)/i;
@@ -39,6 +40,8 @@ export function isJsDateText(text: string): boolean {
 export function dateText(given: string, isInstant: boolean): string {
   if (given.length > MAX_DATE_TEXT_LENGTH || !CANDIDATE.test(given)) return given;
   const trimmed = given.trim();
+  // `Date` would read it in the zone of the process.
+  if (SIGNED_WITHOUT_ZONE.test(trimmed)) return withEra(trimmed);
   // Without a zone in its type, the text of a `Date` is stored in UTC, as by postgres.js.
   if (SHORT_OR_SIGNED.test(trimmed) || (!isInstant && /GMT[-+]\d{4}/.test(trimmed))) {
     return instantText(trimmed) ?? given;
@@ -52,7 +55,18 @@ export function dateText(given: string, isInstant: boolean): string {
 
 function instantText(text: string): string | undefined {
   const date = new Date(text);
-  if (Number.isNaN(date.getTime())) return undefined;
-  const microseconds = /:\d\d\.\d{3}(\d+)/.exec(text)?.[1] ?? "";
-  return writeInstant(date).replace("Z", `${microseconds}Z`);
+  return Number.isNaN(date.getTime()) ? undefined : withMicrosecondsOf(text, writeInstant(date));
+}
+
+/** Adds the digits of `source` that a `Date` lacks to the text of that `Date`. */
+export function withMicrosecondsOf(source: string, text: string): string {
+  return text.replace(/(?<=\.\d{3})/, /:\d\d\.\d{3}(\d+)/.exec(source)?.[1] ?? "");
+}
+
+/** Rewrites an ISO 8601 date whose year is 0 or has a sign: PostgreSQL has neither, and writes BC before the year 1. */
+export function withEra(iso: string): string {
+  return iso.replace(/^([-+]\d{6}|0000)(-\d\d-.*)/, (_, digits: string, rest: string) => {
+    const year = Number(digits), text = String(year > 0 ? year : 1 - year).padStart(4, "0") + rest;
+    return year > 0 ? text : `${text} BC`;
+  });
 }

@@ -10,26 +10,24 @@ import type { DriverOptions } from "../../../../src/ports/connector.ts";
 import { readArray } from "./arrays.ts";
 import { newRow, setColumn } from "./set-column.ts";
 import { plainColumns, storedZone, type TextFormat } from "./stored-format.ts";
-import type { TimestampZone } from "./timestamp-zone.ts";
 import type { Transform } from "./transform.ts";
-import { type CustomType, TypeMap } from "./type-map.ts";
+import { type CustomType, type DateOptions, TypeMap } from "./type-map.ts";
 
 /** A connector's options that shape values. */
-interface Parsers {
+interface Parsers extends DateOptions {
   readonly types?: Readonly<Record<string, CustomType>> | undefined;
-  readonly timestamp?: TimestampZone | undefined;
   /** The stored names of the columns are transformed already. */
   readonly transform?: Pick<Transform, "value" | "row"> | undefined;
 }
 
 /** The rows, as the connector with these options has returned them. Parsers and transforms may throw. */
 export function parseStoredRows(
-  { types = {}, timestamp, transform }: Parsers,
+  { types = {}, transform, ...dates }: Parsers,
   { fields, texts, format }: StoredRows,
   options: DriverOptions,
 ): Row[] {
   const { columns = plainColumns(fields), dateStyle } = (format ?? {}) as Partial<TextFormat>; // as `formatOf` made it
-  const codecs = new TypeMap(types, { dateStyle, timeZone: storedZone(format) }, timestamp);
+  const codecs = new TypeMap(types, { dateStyle, timeZone: storedZone(format) }, dates);
   const parsers = columns.map(({ type, element, delimiter }) => {
     const parse = codecs.codecOf(type)?.decodeText;
     if (parse !== undefined || element === undefined) return parse;

@@ -76,6 +76,12 @@ function bufferOf(value: unknown): Buffer {
   throw new TypeError("An array for bytea holds whole numbers from 0 to 255");
 }
 
+/** A connector's options for dates. */
+export interface DateOptions {
+  readonly timestamp?: TimestampZone | undefined;
+  readonly temporal?: boolean | undefined;
+}
+
 /** Maps type OIDs to codecs. */
 export class TypeMap {
   /** Whether the option `types` defines any codec. If so, the driver cannot predict how a value will be encoded. */
@@ -84,12 +90,15 @@ export class TypeMap {
   readonly ownTypes: UserDefinedTypes;
   /** The option `timestamp`. */
   readonly option: TimestampZone | undefined;
+  /** The option `temporal`. */
+  readonly temporal: boolean | undefined;
   /** Reads a `timestamp`. */
   readonly wallClock: WallClock;
   /** The zone in which the statement that is being encoded will run. Its sender sets it. */
   sessionZone: TimeZone = UTC;
   #optionZone: TimeZone | undefined;
   readonly #types: Readonly<Record<string, CustomType>>;
+  readonly #dates: DateOptions;
   readonly #codecs: Map<number, Codec>;
   readonly #custom = new Map<number, Codec>();
   /**
@@ -101,11 +110,14 @@ export class TypeMap {
   constructor(
     types: Readonly<Record<string, CustomType>>,
     settings: OutputSettings,
-    option?: TimestampZone,
+    dates: DateOptions = {},
     ownTypes: UserDefinedTypes = new UserDefinedTypes(),
   ) {
+    const { timestamp: option, temporal } = dates;
+    this.#dates = dates;
     this.#types = types;
     this.option = option;
+    this.temporal = temporal;
     this.wallClock = option === undefined
       ? (days, ms) => settings.timeZone.dateOf(days, ms)
       : option === "utc"
@@ -123,8 +135,9 @@ export class TypeMap {
       for (const type of [Number(to), ...read]) this.#override(type, { encode });
     }
     this.isCustom = this.#custom.size > 0;
-    // The readers in `rows/` read a `date` in UTC, and leave an overridden type to its codec.
+    // The readers in `rows/` make a `Date`, in UTC for a `date`, and leave an overridden type to its codec.
     if (option === "local") this.#override(DATE, {});
+    for (const type of temporal ? DATE_TYPES : []) this.#override(type, {});
   }
 
   /** The zone in which a time is written for a `timestamp`. */
@@ -139,7 +152,7 @@ export class TypeMap {
 
   /** The same codecs over another cache of user-defined types. */
   with(ownTypes: UserDefinedTypes): TypeMap {
-    return new TypeMap(this.#types, this.settings, this.option, ownTypes);
+    return new TypeMap(this.#types, this.settings, this.#dates, ownTypes);
   }
 
   /** Returns `undefined` for a type that is read and written as a plain string. */

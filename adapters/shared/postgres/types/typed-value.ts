@@ -49,6 +49,12 @@ export function isAssignable(hint: number, type: number): boolean {
   return hint === TIMESTAMPTZ ? [1082, 1083, 1114, 1266].includes(type) : hint !== BOOL;
 }
 
+/** Wraps a value so that it is declared with this type, or not at all with 0. */
+export function declaredAs(value: unknown, type: number): object {
+  // oxlint-disable-next-line unicorn/no-thenable -- the shape of postgres.js's `sql.typed()`
+  return { value, type, then: String };
+}
+
 /** Removes a postgres.js wrapper, if the value has one. */
 export function unwrapped(value: unknown): unknown {
   return typeof value === "object" && value !== null && isTyped(value) ? value.value : value;

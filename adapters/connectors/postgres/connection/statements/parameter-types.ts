@@ -13,6 +13,7 @@
 import { isJsonValue } from "../../../../../src/model/values/json-value.ts";
 import { isJsDateText } from "../../../../shared/postgres/types/date-texts.ts";
 import { isDate } from "../../../../shared/postgres/types/is-date.ts";
+import { temporalDateType } from "../../../../shared/postgres/types/temporal.ts";
 import {
   BOOL,
   BPCHAR,
@@ -207,7 +208,7 @@ function isStableArray(items: readonly unknown[], type: number, isUtc: boolean):
     }
     if (typeof item !== "object" || item === null) return isStable(item, element, isUtc);
     if (Array.isArray(item)) return isStableArray(item, type, isUtc);
-    return !isDate(item) || isStableInstant(element, isUtc);
+    return !(isDate(item) || temporalDateType(item)) || isStableInstant(element, isUtc);
   });
 }
 
@@ -241,7 +242,7 @@ function declaredForArray(items: readonly unknown[], type: number): number | und
   // An empty array must be declared, because `{}` is also an empty JSON object.
   let declared = items.length === 0 ? type : 0;
   for (const item of items) {
-    if (isDate(item) && DATE_TYPES.includes(element)) {
+    if ((isDate(item) || temporalDateType(item)) && DATE_TYPES.includes(element)) {
       // If the column has changed, the server's cast between the two timestamp types keeps the instant.
       if (element !== DATE) declared = type;
       continue;

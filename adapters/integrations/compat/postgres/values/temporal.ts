@@ -1,53 +1,25 @@
 /**
- * Temporal's values as PostgreSQL reads them: without the annotations of a zone and a calendar, and with BC for a year
- * before 1.
+ * Temporal's values for the drop-in, which gives a `PlainTime` and a `Duration` a type too.
  *
  * @module
  */
 
-import { kindOf } from "../../../../../src/model/values/parameter-rule.ts";
+import { temporalName } from "../../../../../src/model/values/temporal.ts";
+import { temporalDateText, temporalDateType } from "../../../../shared/postgres/types/temporal.ts";
 import type { TimeZone } from "../../../../shared/postgres/types/time-zone.ts";
-import { DATE, TIME, TIMESTAMP, TIMESTAMPTZ } from "../../../../shared/postgres/types/type-oids.ts";
-import { TimeWithOffset } from "./time-with-offset.ts";
+import { TIME, TIMESTAMP } from "../../../../shared/postgres/types/type-oids.ts";
 
 const INTERVAL = 1186;
 
-const TYPES: ReadonlyMap<string, number> = new Map([
-  ["Temporal.Instant", TIMESTAMPTZ],
-  ["Temporal.ZonedDateTime", TIMESTAMPTZ],
-  ["Temporal.PlainDateTime", TIMESTAMP],
-  ["Temporal.PlainDate", DATE],
-  ["Temporal.PlainTime", TIME],
-  ["Temporal.Duration", INTERVAL],
-]);
-
-/** What is used of Temporal's classes, which not every runtime has. */
-interface TemporalValue {
-  readonly epochMilliseconds?: number;
-  /** `toString()` rounds it to minutes. */
-  readonly offset?: string;
-  toString(): string;
-}
-
 /** The OID of the type that corresponds to a value of Temporal. `undefined` for any other value. */
 export function temporalType(value: unknown): number | undefined {
-  return typeof value === "object" ? TYPES.get(kindOf(value)) : undefined;
+  const name = temporalName(value);
+  return name === "PlainTime" ? TIME : name === "Duration" ? INTERVAL : temporalDateType(value);
 }
 
 /** The text for a parameter of `type`. A `timestamp` stores an instant in `zone`, as it does a `Date`. */
-export function temporalText(value: TemporalValue, type: number, zone: TimeZone): string {
-  const { epochMilliseconds, offset } = value, iso = value.toString().replace(/\[.*/, "");
-  // PostgreSQL takes a sign for each field, and none for the whole.
-  if (iso.startsWith("-P")) return iso.slice(1).replace(/[\d.]+/g, "-$&");
-  const text = withEra(offset === undefined ? iso : iso.replace(/[-+]\d\d:\d\d$/, offset));
-  return type === TIMESTAMP && epochMilliseconds !== undefined
-    ? new TimeWithOffset(new Date(epochMilliseconds), () => text).textFor(type, zone)
-    : text;
-}
-
-function withEra(iso: string): string {
-  const [, digits, rest] = /^([-+]\d{6}|0000)(-.*)$/.exec(iso) ?? [];
-  if (digits === undefined) return iso;
-  const year = Number(digits);
-  return year > 0 ? `${year}${rest}` : `${String(1 - year).padStart(4, "0")}${rest} BC`;
+export function temporalText(value: object, type: number, zone: TimeZone): string {
+  const text = temporalDateText(value, type === TIMESTAMP ? zone : undefined);
+  // PostgreSQL takes a sign for each field of an interval, and none for the whole.
+  return text.startsWith("-P") ? text.slice(1).replace(/[\d.]+/g, "-$&") : text;
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { dateText } from "../../../../shared/postgres/types/date-texts.ts";
+import { dateText, withMicrosecondsOf } from "../../../../shared/postgres/types/date-texts.ts";
 import { MAX_DATE_TEXT_LENGTH } from "../../../../shared/postgres/types/limits.ts";
 import type { TimeZone } from "../../../../shared/postgres/types/time-zone.ts";
 import { UndeclaredTime } from "../../../../shared/postgres/types/timestamp-zone.ts";
@@ -28,7 +28,6 @@ export class TimeWithOffset extends UndeclaredTime {
   override textFor(type: number, zone: TimeZone): string {
     const text = this.toString();
     if (type !== TIMESTAMP) return dateText(text, type === TIMESTAMPTZ);
-    const microseconds = /:\d\d\.\d{3}(\d+)/.exec(text)?.[1] ?? "";
-    return super.textFor(type, zone).replace(/(?<=\.\d{3})/, microseconds);
+    return withMicrosecondsOf(text, super.textFor(type, zone));
   }
 }
