@@ -7,7 +7,7 @@
 
 import { temporalName } from "../../../../src/model/values/temporal.ts";
 import type { ConnectorProblem } from "../../../../src/ports/connector.ts";
-import { temporalOf } from "../../web/temporal.ts";
+import { temporalOf } from "../../runtimes/temporal.ts";
 import { isoText, type OutputSettings } from "./date-styles.ts";
 import { withEra, withMicrosecondsOf } from "./date-texts.ts";
 import { readUtc } from "./dates.ts";
