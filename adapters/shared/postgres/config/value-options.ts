@@ -9,7 +9,12 @@ import {
   valueOption,
   type ValueOptionsByName,
 } from "../../../../src/ports/value-options.ts";
-import { caseOf, readTransform, type TransformOption } from "../types/transform.ts";
+import {
+  caseOf,
+  expandTransform,
+  readTransform,
+  type TransformOption,
+} from "../types/transform.ts";
 import { readCommandLine } from "./command-line.ts";
 import type { CustomType } from "../types/type-map.ts";
 
@@ -18,14 +23,16 @@ export interface GivenValues {
   readonly types?: object | undefined;
   readonly transform?: unknown;
   readonly timestamp?: string | undefined;
+  readonly temporal?: boolean | undefined;
 }
 
 /** `startup`: the settings that are sent at login, if they are known. */
 export function valueOptionsOf(given: GivenValues, startup?: object): ValueOptionsByName {
   return {
     types: typesOption(given.types ?? {}),
-    transform: transformOption(given.transform as TransformOption | undefined),
+    transform: transformOption(expandTransform(given.transform as TransformOption | undefined)),
     timestamp: valueOption(given.timestamp),
+    temporal: valueOption(given.temporal === true),
     ...startup && settingOptions(startup),
   };
 }
