@@ -71,13 +71,11 @@ class Pending {
     this.#isQuiet = sender["~isQuiet"] === true;
     // Such a statement is refused, and without an `await` no stack would lead to its caller.
     const caller = fragment.values.includes(undefined) ? new Error() : undefined;
-    this.result = withMethods(
-      this,
-      deferCall(this.owner.client, () => this.#start(sender), (error) => {
-        if (caller !== undefined) addFrames(error, caller);
-        if (this.#isQuiet) this.result.catch(() => {});
-      }),
-    );
+    const result = deferCall(this.owner.client, () => this.#start(sender), (error) => {
+      if (caller !== undefined) addFrames(error, caller);
+      if (this.#isQuiet) this.result.catch(() => {});
+    });
+    this.result = withMethods(nestable(this, result));
   }
 
   #start(sender: Sender): Promise<Result> {
@@ -112,10 +110,10 @@ class Pending {
     throw this.#refusal;
   }
 
-  /** Marks a promise that depends on `result`. */
-  derived<T>(promise: Promise<T>): Promise<T> {
+  /** Marks a promise that depends on `result`, so that nesting it keeps the statement from running. */
+  derived<T>(promise: Promise<T>): OfPending<T> {
     if (this.#isQuiet) promise.catch(() => {});
-    return promise;
+    return nestable(this, promise);
   }
 
   /** The fragment for another statement or a batch. One that cannot be nested fails that statement. */
@@ -138,8 +136,8 @@ class Pending {
 }
 
 /** The methods are shared, so that a statement allocates no function for them. */
-function withMethods(pending: Pending, promise: Promise<Result>): OfPending {
-  const statement = nestable(pending, promise) as OfPending & Record<string, unknown>;
+function withMethods(promise: OfPending): OfPending {
+  const statement = promise as OfPending & Record<string, unknown>;
   statement["options"] = options;
   statement["validate"] = validate;
   statement["one"] = one;
@@ -166,17 +164,15 @@ function options(this: OfPending, given: QueryOptions | undefined): OfPending {
 function validate(this: OfPending, schema: RowSchema<Row>): OfPending {
   const pending = this[PENDING];
   pending.check((inspector) => checkSchema(inspector, schema));
-  return withMethods(pending, pending.derived(validated(pending, this, schema)));
+  return withMethods(pending.derived(validated(pending, this, schema)));
 }
 
 function one(this: OfPending): Promise<unknown> {
-  const pending = this[PENDING];
-  return nestable(pending, pending.derived(onlyRow(pending, this, "one")));
+  return this[PENDING].derived(onlyRow(this[PENDING], this, "one"));
 }
 
 function maybeOne(this: OfPending): Promise<unknown> {
-  const pending = this[PENDING];
-  return nestable(pending, pending.derived(onlyRow(pending, this, "maybeOne")));
+  return this[PENDING].derived(onlyRow(this[PENDING], this, "maybeOne"));
 }
 
 /** It throws when the statement around it is rendered, so that the error is that statement's rejection. */

@@ -202,7 +202,7 @@ export class NativeSession {
     { native, timeoutMs, signal, readPreference, settings = this.settings, isEvaluation, hedge }:
       NativeOptions,
   ): Promise<Result<RawRow>> {
-    const { run, reads } = this.#parts;
+    const { run, reads, defaults } = this.#parts;
     return run(() => {
       const { preference, bookmark } = reads.where(readPreference);
       const intent = isEvaluation ? "read" : undefined, isControl = isEvaluation;
@@ -214,7 +214,7 @@ export class NativeSession {
         timeoutMs,
         signal,
         settings,
-        comment: this.comment,
+        comment: defaults.comment?.text,
         hedge,
         intent,
         isControl,

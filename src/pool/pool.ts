@@ -23,7 +23,7 @@ import {
   sizeOf,
 } from "./rules/permits.ts";
 import type { AdoptionReason, CloseReason, ConnectReason } from "../model/connection-event.ts";
-import type { Connection, Connector } from "../ports/connector.ts";
+import type { Connection, Connector, SessionSource } from "../ports/connector.ts";
 import type { Clock, InContext } from "../ports/runtime.ts";
 import { Bulkhead } from "./bulkhead.ts";
 import { Pipelines } from "./pipelining/pipelines.ts";
@@ -42,7 +42,6 @@ import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
-import { IdleSessions } from "./idle-sessions.ts";
 import { FunctionCode } from "./session-reset/function-code.ts";
 import { SessionReadings } from "./session-reset/session-readings.ts";
 import type { PoolParts } from "./pool-parts.ts";
@@ -69,7 +68,7 @@ export class Pool implements PoolParts {
   readonly callerContexts: WeakMap<Waiter, InContext> | undefined;
   readonly #captureContext: PoolEnvironment["captureContext"];
   readonly #idle: IdleConnections;
-  readonly #sessions: IdleSessions | undefined;
+  readonly #sessions: SessionSource | undefined;
   readonly #factory: ConnectionFactory;
   readonly closer: GracefulClose;
   readonly pipelines: Pipelines;
@@ -105,7 +104,9 @@ export class Pool implements PoolParts {
     this.counts = place.counts ?? createCounts(place.clock.now());
     this.closer = new GracefulClose(place.clock, () => this.size === 0);
     this.#idle = new IdleConnections(this);
-    this.#sessions = place.keepsSessions ? new IdleSessions(place, limits, this.closer) : undefined;
+    this.#sessions = place.keepsSessions
+      ? connector.keepSessions?.({ place, limits, closer: this.closer })
+      : undefined;
     this.#factory = new ConnectionFactory(connector, this);
     this.pipelines = new Pipelines(this, limits);
   }
@@ -216,7 +217,9 @@ export class Pool implements PoolParts {
     this.permits.inUse--;
     if (!lease.connection.usable) this.left(lease, "broken");
     else if (!this.keeps && !lease.owner) {
-      if (reuse && lease.generation === this.generation) this.#sessions?.keep(lease, now);
+      if (reuse && lease.generation === this.generation) {
+        this.#sessions?.keep(lease.connection, lease.expiresAt, now);
+      }
       this.left(lease, "used once");
     } else if (reuse) this.makeAvailable(lease, now);
     else this.left(lease, "carries session state");

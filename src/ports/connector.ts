@@ -21,6 +21,7 @@ import type { RoleReport } from "../model/role-report.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { BoundText, TransactionTerms } from "../model/transaction.ts";
 import type { RowReceiver, StatementHook, Transfer } from "../model/transfer.ts";
+import type { Clock, Runtime } from "./runtime.ts";
 import type { ServerAddress } from "./server-address.ts";
 import type { ValueOptionsByName } from "./value-options.ts";
 
@@ -241,7 +242,16 @@ export interface SessionSource {
   readonly validateTimeoutMs: number;
   /** Takes the one used last. Those that do not fit are closed. */
   take<S extends IdleSession>(fits: (session: IdleSession) => session is S): S | undefined;
+  /** Takes over the session of a connection whose call has ended. `expiresAt`: the end of that connection's lifetime. */
+  keep(connection: Connection, expiresAt: number, now: number): void;
   clear(): void;
+}
+
+/** @internal What idle sessions need of their pool. */
+export interface SessionPool {
+  readonly place: { readonly clock: Clock; readonly invocation?: Runtime["invocation"] };
+  readonly limits: { readonly idleTimeoutMs: number; readonly validateTimeoutMs: number };
+  readonly closer: { close(session: IdleSession): void };
 }
 
 /** One open connection to one database. One caller, or one pipeline, uses it at a time. Every rejection is a `Failure`. */
@@ -486,6 +496,8 @@ export interface Connector {
   readonly appliesSettings?: boolean;
   /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
   readonly types?: object | undefined;
+  /** @internal For a pool whose sessions may outlive their call. */
+  readonly keepSessions?: (pool: SessionPool) => SessionSource;
   /** @internal Makes the rows again whose `RunOptions.rowTexts` were stored. Throws what a parser throws. */
   readonly parseRows?: ((stored: StoredRows, options: DriverOptions) => Row[]) | undefined;
   /** @internal Its options that shape values. Absent: they are unknown. */

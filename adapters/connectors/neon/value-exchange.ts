@@ -15,6 +15,7 @@ import {
   alreadyEndedFailure,
   clientFailure,
   messageOf,
+  valueFailure,
 } from "../../shared/postgres/protocol/failure.ts";
 import { isQuery } from "../../shared/postgres/sql/preparable.ts";
 import { PARSE_SETTINGS } from "../../shared/postgres/sql/tracked-settings.ts";

@@ -50,7 +50,7 @@ describe.skipIf(whyNoCluster())(`a session's comment ${whyNoCluster() ?? ""}`, (
     ["a script", () => textOf(db.query(`select 1; ${OWN_TEXT};`))],
     ["a text that ends in a line comment", () => textOf(db.query(`${OWN_TEXT} -- note`))],
     ["a transaction", () => db.transaction((tx) => textOf(tx.query(INSERT, [1])))],
-    ["a batch", () => textOf(db.batch([OWN_TEXT]).then(([one]) => one))],
+    ["a batch", () => textOf(db.batch([OWN_TEXT]).then(([one]) => one!))],
     ["a reserved connection", () => db.reserve((held) => textOf(held.query(OWN_TEXT)))],
     ["a write with a key", () => textOf(db.query(INSERT, [1], { exactlyOnce: true }))],
     ["a stream", async () => String((await Array.fromAsync(db.stream(OWN_TEXT)))[0]?.text)],
@@ -93,7 +93,7 @@ describe.skipIf(whyNoCluster())(`a session's comment ${whyNoCluster() ?? ""}`, (
     const statement = { text: `${OWN_TEXT}, $1::int as n`, params: [7] };
     const { rows } = await session.query(statement.text, statement.params);
     expect(rows).toEqual([{ text: sent, n: 7 }]);
-    expect((await session.batch([statement]))[0].rows).toEqual(rows);
+    expect((await session.batch([statement]))[0]?.rows).toEqual(rows);
   });
 
   test.each(["select 'open", "select 1 /* open", 'select 1 as "open', "select $$open"])(

@@ -26,7 +26,7 @@ const OF_ANY_DATABASE: Calls = {
   "an empty list": insert([]),
   "null for a body": insert(null),
   "an empty key of a body": insert({ "": 1 }),
-  "an empty patch": (db) => db.sql`update t set ${sql.update({ other: 1 }, ["name"])}`,
+  "an empty patch": (db) => db.sql`update t set ${sql.update({ name: undefined }, ["name"])}`,
   "a field that is missing": (db) => db.sql`select ${undefined}`,
   "half an emoji": insert({ name: HALF_EMOJI }),
   "a text that is too long": insert({ name: "x".repeat(20) }),

@@ -159,6 +159,7 @@ describe.skipIf(whyNoCluster())("the WebSocket of a finished transaction", () =>
       connection.idleSessions = {
         validateTimeoutMs: 1_000,
         take: () => undefined,
+        keep: () => {},
         clear: () => {},
       };
       for (const text of ["begin", "commit"]) await connection.run(text, [], PREPARE);

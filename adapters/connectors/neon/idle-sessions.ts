@@ -1,14 +1,16 @@
 /**
- * Over HTTP a connection serves one call, but it may have opened a session, such as Neon's WebSocket. The pool keeps that
+ * Over HTTP a connection serves one call, but it may have opened a session over a WebSocket. The pool keeps that
  * for the next connection that needs one. No session is opened while one is idle, so the pool's limit holds for them too.
  *
  * @module
  */
 
-import type { IdleSession, SessionSource } from "../ports/connector.ts";
-import type { GracefulClose } from "./graceful-close.ts";
-import type { Lease } from "./lease.ts";
-import type { PoolEnvironment, PoolLimits } from "./pool-limits.ts";
+import type {
+  Connection,
+  IdleSession,
+  SessionPool,
+  SessionSource,
+} from "../../../src/ports/connector.ts";
 
 /** Where the platform suspends the process, the request stays open for this idle time at most (our choice). */
 const MAX_HELD_MS = 1_000;
@@ -25,11 +27,11 @@ export class IdleSessions implements SessionSource {
   readonly validateTimeoutMs: number;
   readonly #entries: IdleEntry[] = [];
   readonly #expiries = new WeakMap<IdleSession, number>();
-  readonly #place: PoolEnvironment;
-  readonly #limits: PoolLimits;
-  readonly #closer: GracefulClose;
+  readonly #place: SessionPool["place"];
+  readonly #limits: SessionPool["limits"];
+  readonly #closer: SessionPool["closer"];
 
-  constructor(place: PoolEnvironment, limits: PoolLimits, closer: GracefulClose) {
+  constructor({ place, limits, closer }: SessionPool) {
     this.#place = place;
     this.#limits = limits;
     this.#closer = closer;
@@ -37,7 +39,7 @@ export class IdleSessions implements SessionSource {
   }
 
   /** Keeps the connection's session, if it has one. A session has the lifetime of the connection that opened it. */
-  keep({ connection, expiresAt }: Lease, now: number): void {
+  keep(connection: Connection, expiresAt: number, now: number): void {
     const session = connection.detachSession?.();
     if (!session) return;
     expiresAt = this.#expiries.get(session) ?? expiresAt;
