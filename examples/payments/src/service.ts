@@ -3,7 +3,7 @@
 import { findHoldfastError, sessionMiddleware, sql, streamResponse } from "holdfast";
 import { copyTo } from "holdfast/copy";
 import { connect } from "holdfast/postgres";
-import { Hono } from "hono";
+import { type Context, Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
 import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
@@ -33,7 +33,7 @@ const app = new Hono<{ Variables: { merchant: number } }>();
 
 app.use(bodyLimit({ maxSize: 100_000 }));
 app.use(bearerAuth({
-  async verifyToken(token, c) {
+  async verifyToken(token, c: Context) {
     const find = () =>
       db.sql`select id from merchants where token_hash = sha256(${token})`.maybeOne();
     const merchant = await db.withSession(find, { withoutTenant: true });

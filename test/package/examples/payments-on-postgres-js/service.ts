@@ -49,7 +49,7 @@ const app = new Hono<{ Variables: { merchant: number } }>();
 
 app.use(bodyLimit({ maxSize: 100_000 }));
 app.use(bearerAuth({
-  async verifyToken(token, c) {
+  async verifyToken(token, c: Context) {
     const [merchant] = await sql`select id from merchants where token_hash = sha256(${token})`;
     c.set("merchant", merchant?.id);
     return merchant !== undefined;
