@@ -57,6 +57,8 @@ const config: OxlintConfig = {
         "bench/workloads/request-worker.ts",
         "bench/worker/programs/*-worker.ts",
         "examples/**/worker.ts",
+        "examples/payments/src/service.ts",
+        "test/package/examples/payments-on-postgres-js/service.ts",
         "examples/next/app/*.tsx",
         "examples/vercel-edge/api/*.ts",
       ],

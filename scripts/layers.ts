@@ -137,6 +137,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "src/client/client-state.ts",
       "src/client/suspension.ts",
       "src/hand-over.ts",
+      "src/transactions/reserved-steps.ts",
     ],
     packages: ["node:"],
   },

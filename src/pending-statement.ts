@@ -2,7 +2,7 @@
  * The promise that the tag `sql` of a client, a session, a transaction or a reserved connection returns. Its statement
  * starts a microtask after the call. Until then it can take options, or become a part of another statement.
  *
- * It is a native promise with a few methods added. Awaiting a thenable or a subclass would cost each statement further
+ * It is a native promise with another prototype. Awaiting a thenable or a subclass would cost each statement further
  * microtasks, and its errors their asynchronous stack.
  *
  * @module
@@ -10,7 +10,7 @@
 
 import { addFrames } from "./async/caller-stack.ts";
 import { checkSchema, onlyRow, type RowSchema, validated } from "./dispatch/row-checks.ts";
-import { OptionError, UsageError } from "./errors.ts";
+import { type HoldfastError, OptionError, UsageError } from "./errors.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { QueryOptions } from "./options/call.ts";
 import { QUERY_KEYS } from "./options/generated/keys.ts";
@@ -23,9 +23,10 @@ import { OwnedFragment } from "./statement/tag/owned-fragment.ts";
 /** The promise of `` db.sql`…` ``. The statement runs once, whichever of these methods you call. */
 export interface PendingStatement<R = Row, Options = QueryOptions> extends Promise<Result<R>> {
   /**
-   * Gives the statement the options that `query` takes. Call it before the next `await`.
+   * Gives the statement the options that `query` takes. Call it before the next `await`. If its argument awaits or throws,
+   * the statement is not sent.
    *
-   * @throws a {@link UsageError} if the statement has started already
+   * @throws a {@link UsageError} if the options come too late
    */
   options(options: Options | undefined): PendingStatement<R, Options>;
   /** Replaces each row with the output of a Standard Schema. Rejects with an {@link InvalidRowError} if one does not fit. */
@@ -44,26 +45,25 @@ export interface Sender {
   query(statement: SqlFragment, params: undefined, options?: QueryOptions): Promise<Result>;
 }
 
-/** Makes the statement, and returns its promise. */
-export function startPending(sender: Sender, fragment: SqlFragment): Promise<Result> {
-  return new Pending(sender, fragment).result;
-}
-
-const PENDING = Symbol("holdfast.statement");
+const PENDING: unique symbol = Symbol("holdfast.statement");
 
 /** The promise of a statement, or of what `validate`, `one` or `maybeOne` make of it. */
 type OfPending<T = Result> = Promise<T> & { [PENDING]: Pending };
 
 /** Sends the fragment after the deferred calls, unless it was nested or refused by then. */
-class Pending {
+export class Pending {
   readonly result: OfPending;
   readonly owner: SessionOwner;
   readonly fragment: SqlFragment;
   options: QueryOptions | undefined;
+  /** The method `options` was read, and not called yet: JavaScript evaluates its argument in between. */
+  expectsOptions = false;
   readonly #isQuiet: boolean;
+  /** The last of the promises that depend on `result`. */
+  #derived: Promise<unknown> | undefined;
   #state: "waiting" | "started" | "withdrawn" = "waiting";
   /** Why it was withdrawn, unless it was nested. */
-  #refusal: OptionError | undefined;
+  #refusal: HoldfastError | undefined;
 
   constructor(sender: Sender, fragment: SqlFragment) {
     this.owner = sender["~statementOwner"];
@@ -75,10 +75,11 @@ class Pending {
       if (caller !== undefined) addFrames(error, caller);
       if (this.#isQuiet) this.result.catch(() => {});
     });
-    this.result = withMethods(nestable(this, result));
+    this.result = marked(this, result);
   }
 
   #start(sender: Sender): Promise<Result> {
+    if (this.expectsOptions) this.#refuse(new UsageError(NOT_GIVEN));
     if (this.#state === "withdrawn") {
       throw this.#refusal ?? new UsageError(NESTED, { executed: "unknown" });
     }
@@ -93,7 +94,10 @@ class Pending {
   }
 
   addOptions(given: QueryOptions | undefined): void {
-    if (this.#state !== "waiting") throw new UsageError(TOO_LATE, { executed: "unknown" });
+    this.expectsOptions = false;
+    if (this.#state !== "waiting") {
+      throw this.#refusal ?? new UsageError(TOO_LATE, { executed: "unknown" });
+    }
     if (given === undefined) return;
     this.check((inspector) => inspector.record("options", given));
     this.options = { ...this.options, ...withInherited(given, QUERY_KEYS) };
@@ -104,16 +108,23 @@ class Pending {
     const inspector = new Inspector();
     inspect(inspector);
     if (inspector.problems.length === 0) return;
-    const executed = this.#withdraw() ? "no" : "unknown";
-    this.#refusal = new OptionError(inspector.problems, { executed });
-    reportRefused(this.owner, this.#refusal);
-    throw this.#refusal;
+    const executed = this.#state === "started" ? "unknown" : "no";
+    this.#refuse(new OptionError(inspector.problems, { executed }));
+  }
+
+  #refuse(error: HoldfastError): never {
+    // The caller gets the error, or that of its argument, in place of the promise.
+    if (this.#withdraw()) this.#derived?.catch(() => {});
+    this.#refusal = error;
+    reportRefused(this.owner, error);
+    throw error;
   }
 
   /** Marks a promise that depends on `result`, so that nesting it keeps the statement from running. */
   derived<T>(promise: Promise<T>): OfPending<T> {
     if (this.#isQuiet) promise.catch(() => {});
-    return nestable(this, promise);
+    this.#derived = promise;
+    return marked(this, promise);
   }
 
   /** The fragment for another statement or a batch. One that cannot be nested fails that statement. */
@@ -135,45 +146,37 @@ class Pending {
   }
 }
 
-/** The methods are shared, so that a statement allocates no function for them. */
-function withMethods(promise: OfPending): OfPending {
-  const statement = promise as OfPending & Record<string, unknown>;
-  statement["options"] = options;
-  statement["validate"] = validate;
-  statement["one"] = one;
-  statement["maybeOne"] = maybeOne;
+function marked<T>(pending: Pending, promise: Promise<T>): OfPending<T> {
+  const statement = Object.setPrototypeOf(promise, METHODS) as OfPending<T>;
+  statement[PENDING] = pending;
   return statement;
 }
 
-function nestable<T>(pending: Pending, promise: Promise<T>): OfPending<T> {
-  const marked = promise as OfPending<T> & { [NEST]: typeof nest };
-  marked[PENDING] = pending;
-  marked[NEST] = nest;
-  return marked;
-}
-
-function nest(this: OfPending<unknown>): SqlFragment {
-  return this[PENDING].nest(this);
-}
-
-function options(this: OfPending, given: QueryOptions | undefined): OfPending {
-  this[PENDING].addOptions(given);
-  return this;
-}
-
-function validate(this: OfPending, schema: RowSchema<Row>): OfPending {
-  const pending = this[PENDING];
-  pending.check((inspector) => checkSchema(inspector, schema));
-  return withMethods(pending.derived(validated(pending, this, schema)));
-}
-
-function one(this: OfPending): Promise<unknown> {
-  return this[PENDING].derived(onlyRow(this[PENDING], this, "one"));
-}
-
-function maybeOne(this: OfPending): Promise<unknown> {
-  return this[PENDING].derived(onlyRow(this[PENDING], this, "maybeOne"));
-}
+const METHODS: ThisType<OfPending> = {
+  // An application may have replaced the global `Promise`.
+  __proto__: Reflect.getPrototypeOf((async () => {})()),
+  get options() {
+    this[PENDING].expectsOptions = true;
+    return (given: QueryOptions | undefined): OfPending => {
+      this[PENDING].addOptions(given);
+      return this;
+    };
+  },
+  validate(schema: RowSchema<Row>): OfPending {
+    const pending = this[PENDING];
+    pending.check((inspector) => checkSchema(inspector, schema));
+    return pending.derived(validated(pending, this, schema));
+  },
+  one(): Promise<unknown> {
+    return this[PENDING].derived(onlyRow(this[PENDING], this, "one"));
+  },
+  maybeOne(): Promise<unknown> {
+    return this[PENDING].derived(onlyRow(this[PENDING], this, "maybeOne"));
+  },
+  [NEST](): SqlFragment {
+    return this[PENDING].nest(this);
+  },
+};
 
 /** It throws when the statement around it is rendered, so that the error is that statement's rejection. */
 function refusing(fragment: SqlFragment, message: string, executed: "no" | "unknown"): SqlFragment {
@@ -189,5 +192,7 @@ const STARTED =
 const NOT_PLAIN =
   "An sql`…` inside another statement or a batch has no options and no rows of its own. Nothing was sent: " +
   "move options(), validate() or one() to the statement around it, or await it first";
+const NOT_GIVEN =
+  "The argument of options() has awaited or thrown, so the statement was not sent. Compute the options first";
 const TOO_LATE =
   "options() came too late: the statement has started without them, or is nested. Call it before the next await";

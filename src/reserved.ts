@@ -130,7 +130,7 @@ export class ReservedConnection
 
   /**
    * Runs `work` once, in a transaction on this connection, which is committed when `work` returns and rolled back when it
-   * throws. No other transaction may be open.
+   * throws. No other transaction may be open, and until its end the connection takes statements only through `tx`.
    */
   async transaction<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
     if (!(this instanceof ReservedConnection)) refuseDetached();

@@ -9,7 +9,7 @@ import { refuseDetached } from "./dispatch/detached-method.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { QueryOptions } from "./options/call.ts";
 import type { Sql } from "./options/statement.ts";
-import { type PendingStatement, type Sender, startPending } from "./pending-statement.ts";
+import { Pending, type PendingStatement, type Sender } from "./pending-statement.ts";
 import { template } from "./statement/tag/fragment.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
@@ -59,8 +59,8 @@ export abstract class StatementRunner<
     strings: TemplateStringsArray,
     ...values: readonly unknown[]
   ): PendingStatement<R, Options> {
-    const result = startPending(this["~sender"](), template(strings, ...values));
-    return result as PendingStatement<R, Options>; // rows have the type that the caller declares
+    const { result } = new Pending(this["~sender"](), template(strings, ...values));
+    return result as never; // rows have the type that the caller declares
   }
 
   /**

@@ -54,7 +54,7 @@ export class Transaction extends StatementRunner<StatementOptions, TransactionSt
 
   /**
    * Runs one statement. After a failed statement PostgreSQL refuses all later ones: let the error propagate, or use
-   * `savepoint`. MySQL continues, so if you catch the error, the other statements are committed.
+   * a savepoint. MySQL continues, so if you catch the error, the other statements are committed.
    */
   query<R = Row>(
     statement: Sql,
@@ -63,21 +63,14 @@ export class Transaction extends StatementRunner<StatementOptions, TransactionSt
   ): Promise<Result<R>> {
     if (!(this instanceof Transaction)) refuseDetached();
     if (this.#open.client.deferredCalls > 0) {
-      const start = this.query.bind(
-        this["~sender"](),
-        nested(statement),
-        nestedAll(params),
-        options,
-      );
+      const tx = this["~sender"]();
+      const start = this.query.bind(tx, nested(statement), nestedAll(params), options);
       return deferQuietly(this.#open.client, start, this.#open.isQuiet) as Promise<Result<R>>;
     }
     const call = readSql(this.#owner, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const own = driverOptions(checkedOptions(options, STATEMENT_KEYS));
-    return this.#open.run<R>(
-      { ...call, options: own },
-      this.#savepoint,
-    );
+    return this.#open.run<R>({ ...call, options: own }, this.#savepoint);
   }
 
   /** @internal The handle on which a deferred call still belongs to the savepoint whose function has made it. */
@@ -129,7 +122,6 @@ export class Transaction extends StatementRunner<StatementOptions, TransactionSt
   }
 
   /** The same as `transaction`. Only a transaction has this name. */
-  savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T>;
   savepoint<T>(...args: [work: (tx: Transaction) => Promise<T>]): Promise<T> {
     if (!this?.transaction) refuseDetached();
     return this.transaction(...args);

@@ -13,9 +13,9 @@ import {
   UsageError,
 } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
-import { hasMethod } from "../model/values/parameter-rule.ts";
+import { hasMethod, kindOf } from "../model/values/parameter-rule.ts";
 import type { QueryOptions } from "../options/call.ts";
-import { type Inspector, kindOf } from "../ports/inspector.ts";
+import type { Inspector } from "../ports/inspector.ts";
 import type { SessionOwner } from "../sessions/state.ts";
 import { isPureRead } from "../statement/classify.ts";
 import { planFor } from "../statement/statement-cache.ts";
@@ -54,7 +54,7 @@ interface Checked {
 /** Adds a problem unless it is a Standard Schema. Those of ArkType are functions. */
 export function checkSchema(inspector: Inspector, schema: RowSchema<unknown> | undefined): void {
   if (hasMethod(schema?.["~standard"], "validate")) return;
-  inspector.add("schema", kindOf(schema), "a Standard Schema, such as z.object({ … })");
+  inspector.refuse("schema", schema, "a Standard Schema, such as z.object({ … })");
 }
 
 /** The result with the schema's output for each row. */
@@ -64,6 +64,7 @@ export async function validated(
   schema: RowSchema<Row>,
 ): Promise<Result> {
   const result = await running;
+  requireColumns(statement, result);
   const rows: Row[] = [];
   for (const row of result.rows) {
     // The messages of the libraries, and of a schema's own functions, show the value. So none is passed on.
@@ -91,8 +92,8 @@ export async function validated(
 
 function aboutColumn(row: Row, column: string | undefined): string {
   if (column === undefined) return "";
-  const found = Object.hasOwn(row, column) ? kindOf(row[column]) : "missing";
-  return `: the column "${column}" is ${found}`;
+  const found = Object.hasOwn(row, column) ? `has the type ${kindOf(row[column])}` : "is missing";
+  return `: the column "${column}" ${found}`;
 }
 
 /** The row of a result that has one. For `maybeOne` it may have none. */
@@ -102,18 +103,19 @@ export async function onlyRow(
   method: "one" | "maybeOne",
 ): Promise<Row | undefined> {
   const result = await running;
-  const { rows, kind, command } = result;
+  const { rows } = result;
   if (rows.length === 1) return rows[0];
-  // `undefined` would tell the caller that the write has matched no row.
-  if (kind === "command" && command !== "SELECT") {
-    const message = `${method}() needs a statement that returns rows: add RETURNING`;
-    throw afterRun(statement, result, (facts, end) => new UsageError(message + end, facts));
-  }
+  requireColumns(statement, result);
   if (rows.length === 0 && method === "maybeOne") return undefined;
-  const message = `${method}() got ${rows.length} rows`;
-  throw afterRun(statement, result, (facts, end) => {
-    return new RowCountError(message + end, rows.length, facts);
-  });
+  const count = rows.length, message = `${method}() got ${count} rows`;
+  throw afterRun(statement, result, (facts, end) => new RowCountError(message + end, count, facts));
+}
+
+/** To find no row would tell the caller that a write has matched none. */
+function requireColumns(statement: Checked, result: Result): void {
+  if (result.kind === "rows" || result.command === "SELECT") return;
+  const message = "The statement returns no rows to check: add RETURNING";
+  throw afterRun(statement, result, (facts, end) => new UsageError(message + end, facts));
 }
 
 /** Makes an error that says whether a write has run. In a transaction, a rollback for that error corrects it. */
@@ -127,7 +129,7 @@ function afterRun(
   const isRead = options?.intent ? options.intent === "read" : isPureRead(classification);
   const error = make(
     { executed: isRead ? "no" : "yes", endpoint: servedBy, attempts, kind: "statement" },
-    isRead || owner.connection ? "" : ". What the statement has written is committed",
+    isRead || owner.connection ? "" : ". The statement has run, and is not rolled back",
   );
   owner.transaction?.noteUncommitted(error);
   return error;

@@ -173,11 +173,11 @@ export class HoldfastError extends Error {
 
 /**
  * The database's errors for a value. PostgreSQL (its manual, appendix A): too long, out of range, no date, no zone, a
- * NUL, a negative limit or offset, not of its type, not in the encoding, NULL, against a check. MySQL (its error
+ * NUL, an invalid argument, a negative limit or offset, not of its type, not in the encoding, NULL, against a check. MySQL (its error
  * reference): NULL, out of range, cut, no date, missing, not of its type, too long, no JSON, against a check. The last two are the connectors' own.
  */
 const INPUT_STATES: readonly string[] =
-  "22001 22003 22007 22008 22009 22021 2201W 2201X 22P02 22P05 23502 23514 1048 1264 1265 1292 1364 1366 1406 3140 3819 NUL NOT_UNICODE"
+  "22001 22003 22007 22008 22009 22021 22023 2201W 2201X 22P02 22P05 23502 23514 1048 1264 1265 1292 1364 1366 1406 3140 3819 NUL NOT_UNICODE"
     .split(" ");
 
 /** The facts of an error for a value that may come from a request. */

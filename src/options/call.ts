@@ -54,7 +54,7 @@ export interface QueryOptions {
    * stored result and does not repeat the write. 1 to 200 printable ASCII characters without spaces. Needs the table
    * that `db.tokens.prepare()` creates.
    */
-  readonly idempotencyKey?: string;
+  readonly idempotencyKey?: string | undefined;
   /**
    * Returns each row as an array of unparsed strings, in the order of `fields`: `db.query<RawRow>(…)`. Numbers are not
    * rounded, and columns of the same name are all kept. Bytes look like `\x00ff` (PostgreSQL) or `0x00FF` (MySQL).
@@ -131,7 +131,7 @@ export interface TransactionOptions {
    * It runs again up to its first statement, which is not sent: another text than the first call's is a
    * `KeyReusedError`.
    */
-  readonly idempotencyKey?: string;
+  readonly idempotencyKey?: string | undefined;
   /**
    * With `idempotencyKey`: the request that the transaction serves, such as a webhook's body, as a string, bytes or
    * plain data. The same key with another request is a `KeyReusedError`. Only a hash of it is stored.

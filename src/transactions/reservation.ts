@@ -29,10 +29,9 @@ import type { Plan } from "../statement/statement-cache.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import { isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin, plainBeginCommand } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
-import { Gathering } from "./gathering.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { findPrimaryAgain, isReplacedPrimary } from "./pinned-statement.ts";
-import { endStatement, type QueuedStatement } from "./queued-statement.ts";
+import { endStatement } from "./queued-statement.ts";
 import {
   commitsFailed,
   isRolledBackCommit,
@@ -44,6 +43,7 @@ import {
   cannotHold,
   diedIdle,
   idleTooLong,
+  IN_FUNCTION,
   interrupted,
   type Loss,
   lostEarlier,
@@ -64,7 +64,6 @@ import {
   stateOf,
   undoesConnectQuery,
 } from "./reserved-statement.ts";
-import { mayGoTogether, runTogether } from "./reserved-steps.ts";
 import { loseIfUnusable, MAX_EXCHANGES, prepareRetry, type ReservedRun } from "./reserved-run.ts";
 import { isStep, judgeOne, runOne, runsSteps, sendSteps } from "./steps.ts";
 
@@ -96,18 +95,16 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   idleFailure: Failure | undefined;
   /** The statements that a connection has to run before it replaces the present one. */
   setUp: (() => readonly ReservedCall[]) | undefined;
-  /**
-   * Whether the statements that start together in a transaction are sent together, as in `db.transaction()`. Only for a
-   * holder whose statements have no timeouts, signals or traces of their own.
-   */
-  sendsTogether = false;
+  /** Set by `sendTogether` of `reserved-steps.ts`. Where it returns `undefined`, the statement goes alone. */
+  gather: ((call: ReservedCall) => Promise<Result> | undefined) | undefined;
   /** Whether the COMMIT of a failed transaction rejects. A drop-in passes on the server's ROLLBACK, as its driver does. */
   rejectsFailedCommit: boolean;
   /** Set by a holder that releases it after one transaction. */
   isForOneTransaction = false;
   /** Set by a holder that releases it after one read with `isWholeRead`, and repeats that itself. */
   isForOneRead = false;
-  #gathering: Gathering | undefined;
+  /** Whether a transaction's function has it. Its rollback would undo the statements of other code. */
+  runsFunction = false;
   #stopWatching: (() => void) | undefined;
   #openTurns = 0;
   readonly #endTurn = (): number => this.#openTurns--;
@@ -273,12 +270,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** Runs one statement, after those already asked for. The caller of `wrap` goes on before the next one. */
   run<R = Row>(call: ReservedCall, wrap?: <T>(turn: Promise<T>) => Promise<T>): Promise<Result<R>> {
     const refusal = this.#released ? new ClosedError(RELEASED) : this.refusal();
-    if (refusal) return Promise.reject(refusal);
-    if (!this.sendsTogether || !mayGoTogether(this, call)) {
-      return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
-    }
-    const result = this.#gather(call) as Promise<Result<R>>;
-    return wrap?.(result) ?? result;
+    if (refusal || this.runsFunction) return Promise.reject(refusal ?? new UsageError(IN_FUNCTION));
+    const gathered = this.gather?.(call) as Promise<Result<R>> | undefined;
+    if (gathered) return wrap?.(gathered) ?? gathered;
+    return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
   }
 
   /** As `run`, for a statement that `refusal()` has admitted when its caller made it. */
@@ -287,27 +282,32 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return this.#addTurn(this.#run(call, this.lastTurn));
   }
 
-  #gather(call: ReservedCall): Promise<Result> {
-    if (!this.#gathering?.isOpen) {
-      this.#gathering = new Gathering(this, { run: (queue) => this.#runGathered(queue) });
-      this.#openTurns++;
-      void this.#gathering.ended.then(this.#endTurn);
-    }
-    return this.#gathering.add(call);
+  /** Counts a turn that `gather` has made the last one. */
+  countTurn(ended: Promise<void>): void {
+    this.#openTurns++;
+    void ended.then(this.#endTurn);
   }
 
-  /** A statement goes alone while it may have to move to another connection, or can only fail. */
-  async #runGathered(queue: QueuedStatement[]): Promise<void> {
-    const { call } = queue[0] as QueuedStatement; // it is not called without one
-    const isSettled = !this.begin && stateOf(this) === "open" && !this.#movable?.canMove;
-    if (queue.length === 1 || !isSettled || this.isReplaced(this.endpoint as HealthEndpoint)) {
-      const result = await this.#run(call);
-      return queue.shift()?.onResult?.(result);
-    }
-    const run = this.#startRun(call, false);
-    this.#hasWritten ||= queue.some((one) => mayHaveWritten(this, this.planOf(one.call)));
+  /** Runs a statement in such a turn. */
+  runInTurn(call: ReservedCall): Promise<Result> {
+    return this.#run(call);
+  }
+
+  /** Whether its open transaction may still go to another connection. */
+  get mayMove(): boolean {
+    return this.#movable?.canMove === true || this.isReplaced(this.endpoint as HealthEndpoint);
+  }
+
+  /** Runs several statements of an open transaction, which begin with `first`, in such a turn. */
+  async runGroup(
+    first: ReservedCall,
+    writes: boolean,
+    send: (timeoutMs: number) => Promise<void>,
+  ): Promise<void> {
+    const run = this.#startRun(first, false);
+    this.#hasWritten ||= writes;
     try {
-      await runTogether(this, queue, run.leftMs());
+      await send(run.leftMs());
     } catch (thrown) {
       const error = this.#withLoss(reservedError(this, thrown));
       loseIfUnusable(this, run, error);

@@ -117,3 +117,6 @@ export function interrupted(loss: Loss | undefined, executed: Executed): Holdfas
   const message = reason?.message ?? "The connection was released";
   return new ClosedError(message, { executed, cause: reason });
 }
+
+export const IN_FUNCTION =
+  "A transaction is open on this connection: use its tx, or wait for its end";

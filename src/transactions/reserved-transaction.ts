@@ -10,28 +10,25 @@ import { ENDS_BY_ITSELF, type InsideCall } from "../call/prepare-operation.ts";
 import { ClosedError, UsageError } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { Reservation } from "./reservation.ts";
+import { IN_FUNCTION } from "./reserve-loss.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { OVER, RunningTransaction } from "./running-transaction.ts";
 import type { Turns } from "./savepoints.ts";
-
-/** The reservations on which such a transaction runs. Its BEGIN may still wait for its turn. */
-const inUse = new WeakSet<Reservation>();
 
 /** Runs `work` in a transaction and commits it, or rolls back and throws what `work` threw. */
 export async function runOnReserved<T>(
   reservation: Reservation,
   work: (open: RunningTransaction) => Promise<T>,
 ): Promise<T> {
-  if (inUse.has(reservation)) throw new UsageError(ALREADY_OPEN);
-  inUse.add(reservation);
+  if (reservation.runsFunction) throw new UsageError(IN_FUNCTION);
+  reservation.runsFunction = true;
   const open = new ReservedTransaction(reservation);
-  const value = await open.runWhole(work).finally(() => inUse.delete(reservation));
+  const value = await open.runWhole(work).finally(() => reservation.runsFunction = false);
   await open.runAfterCommit();
   return value;
 }
 
-const ALREADY_OPEN =
-  "A transaction is open on this connection already. Await it first, or nest with its own tx: tx.transaction(…)";
+const ENDED_EARLY = "A statement has ended the transaction early: a part of it may be committed";
 
 class ReservedTransaction extends RunningTransaction<Reservation> {
   readonly #turns: Turns;
@@ -43,9 +40,11 @@ class ReservedTransaction extends RunningTransaction<Reservation> {
   }
 
   async runWhole<T>(work: (open: RunningTransaction) => Promise<T>): Promise<T> {
+    const earlier = this.connection.refusal();
+    if (earlier) throw earlier;
     await this.connection.lastTurn;
-    if (this.connection.transactionState !== "idle") throw new UsageError(ALREADY_OPEN);
-    await forCaller(this.connection.run({ text: "begin", params: [], mayDefer: true }));
+    if (this.connection.transactionState !== "idle") throw new UsageError(IN_FUNCTION);
+    await forCaller(this.connection.runAdmitted({ text: "begin", params: [], mayDefer: true }));
     let value: T;
     try {
       value = await this.complete(work);
@@ -71,14 +70,21 @@ class ReservedTransaction extends RunningTransaction<Reservation> {
   protected runNow(call: InsideCall): Promise<Result> {
     if (this.#turns.state !== "open") throw new ClosedError(OVER);
     if (this.connection.planOf(call).control?.movesBoundary) throw new UsageError(ENDS_BY_ITSELF);
-    return this.connection.runAdmitted(call);
+    return this.#sendInside(call);
+  }
+
+  /** In MySQL a schema change commits, and each later statement would commit by itself. */
+  #sendInside(call: InsideCall): Promise<Result> {
+    const { connection, begin } = this.connection;
+    if (connection?.transactionState !== "idle" || begin) return this.connection.runAdmitted(call);
+    throw new UsageError(ENDED_EARLY, { executed: "unknown" });
   }
 
   #end(text: "commit" | "rollback"): Promise<Result> {
     this.connection.exclusiveUse?.stop();
     return this.inTurn(() => {
       this.#turns.state = "over";
-      return this.connection.runAdmitted({ text, params: [] });
+      return this.#sendInside({ text, params: [] });
     });
   }
 }

@@ -4,19 +4,12 @@
  * @module
  */
 
+import { UsageError } from "../../../src/errors.ts";
+
 /**
  * Resolves to a response with this body once its first chunk has arrived. A COPY or a stream starts only when it is
  * read, so `new Response(body)` has the status 200 even if the database is down. This rejects then, and your error
  * handler can answer. A later error closes the HTTP connection. A caller who disconnects stops the statement.
- *
- * @example
- * ```ts
- * import { streamResponse } from "holdfast";
- * import { copyTo } from "holdfast/copy";
- *
- * const response = await streamResponse(copyTo(db, "copy users (name) to stdout"));
- * console.log((await response.text()).split("\n")); // → [ 'Ann', 'Bob', '' ]
- * ```
  */
 export async function streamResponse(
   body: AsyncIterable<string | Uint8Array>,
@@ -36,9 +29,14 @@ export async function streamResponse(
     cancel: async () => void await chunks.return?.(),
   }, { highWaterMark: 0 });
   try {
+    if (
+      first.done !== true && typeof first.value !== "string" && !ArrayBuffer.isView(first.value)
+    ) {
+      throw new UsageError("streamResponse() needs strings or bytes: yield a line for each row");
+    }
     return new Response(stream, init);
   } catch (error) {
-    // A header or a status is invalid, and the statement must not keep its connection.
+    // The statement must not keep its connection.
     await stream.cancel();
     throw error;
   }

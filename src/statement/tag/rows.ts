@@ -6,7 +6,7 @@
 
 import { UsageError } from "../../errors.ts";
 import { INVALID_INPUT } from "../../model/error.ts";
-import { jsonOf } from "../../model/values/parameter-rule.ts";
+import { hasMethod, jsonOf } from "../../model/values/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
 import type { ColumnOfKey } from "./column-case.ts";
 import { identifier, join, raw } from "./compose.ts";
@@ -75,6 +75,9 @@ function keysOf(caller: string, rows: readonly object[], allowed: readonly unkno
         `A row of ${caller} is an object with a key for each column`,
         INVALID_INPUT,
       );
+    }
+    if (hasMethod(row, "then")) {
+      throw new UsageError(`A row of ${caller} is a promise. Is an await missing?`);
     }
     for (const name of allowed.length > 0 ? listed : Object.keys(row)) {
       if (!found.has(name) && ownValue(row, name) !== undefined) found.add(name);

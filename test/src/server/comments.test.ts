@@ -11,7 +11,12 @@ import { copyTo } from "../../../adapters/integrations/copy/mod.ts";
 import { drizzle } from "../../../adapters/integrations/drizzle/mod.ts";
 import { HoldfastDialect } from "../../../adapters/integrations/kysely/mod.ts";
 import { Pool } from "../../../adapters/integrations/pg/mod.ts";
-import { type Connector, type Holdfast, sessionPerRequest } from "../../../mod.ts";
+import {
+  type Connector,
+  type Holdfast,
+  type HoldfastError,
+  sessionPerRequest,
+} from "../../../mod.ts";
 import { Hono } from "hono";
 import { type Double, startDouble } from "../../adapters/connectors/neon/double.ts";
 import { startDouble as startPlanetscale } from "../../adapters/connectors/planetscale/double.ts";
@@ -26,8 +31,8 @@ const HOSTILE = "*/ ; drop table t; /* ' \" \\ $1 ? $$ -- \n \0 \ud83d ä";
 const ESCAPED = "%2A%2F%20%3B%20drop%20table%20t%3B%20%2F%2A%20%27%20%22%20%5C%20%241%20%3F%20" +
   "%24%24%20--%20%0A%20%00%20%EF%BF%BD%20%C3%A4";
 
-const textOf = async (call: PromiseLike<{ rows: readonly any[] }>): Promise<string> =>
-  (await call).rows[0].text;
+const textOf = async (call: PromiseLike<{ rows: readonly unknown[] }>): Promise<string> =>
+  ((await call).rows[0] as { text: string }).text;
 
 describe.skipIf(whyNoCluster())(`a session's comment ${whyNoCluster() ?? ""}`, () => {
   let cluster: Cluster, double: Double, far: Far, db: Holdfast;
@@ -113,7 +118,7 @@ describe.skipIf(whyNoCluster())(`a session's comment ${whyNoCluster() ?? ""}`, (
 
   test("the wrappers of requests read it from the request", async () => {
     const respond = async () => new Response(await textOf(db.query(OWN_TEXT)));
-    const wrapped = sessionPerRequest(db, (_: Request) => respond(), {
+    const wrapped = sessionPerRequest(db, (_request: Request) => respond(), {
       comment: (request) => ({ traceparent: request.headers.get("traceparent") }),
     });
     const app = new Hono().use(holdfastMiddleware(db, {
@@ -128,10 +133,11 @@ describe.skipIf(whyNoCluster())(`a session's comment ${whyNoCluster() ?? ""}`, (
   });
 
   test("one that is too long is invalid input, and an object is the program's fault", () => {
-    const errorOf = (comment: any) => {
+    const errorOf = (comment: unknown) => {
       try {
-        return db.session({ comment }).close();
-      } catch ({ code, invalidInput, message }: any) {
+        return db.session({ comment: comment as never }).close();
+      } catch (thrown) {
+        const { code, invalidInput, message } = thrown as HoldfastError;
         return { code, invalidInput, showsValue: message.includes("xxx") };
       }
     };

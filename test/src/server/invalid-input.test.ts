@@ -19,7 +19,8 @@ import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/
 type Calls = Record<string, (db: Holdfast) => unknown>;
 
 const HALF_EMOJI = "😀".slice(0, 1);
-const insert = (body: any) => (db: Holdfast) => db.sql`insert into t ${sql.insert(body)}`;
+const insert = (body: unknown) => (db: Holdfast) =>
+  db.sql`insert into t ${sql.insert(body as never)}`;
 
 const OF_ANY_DATABASE: Calls = {
   "an empty body": insert({}),
@@ -48,6 +49,7 @@ const OF_POSTGRES: Calls = {
   "a NUL in JSON": insert({ name: "a", doc: { a: "\0" } }),
   "half an emoji in JSON": insert({ name: "a", doc: { a: HALF_EMOJI } }),
   "a malformed UUID": (db) => db.sql`select ${"7"}::uuid`,
+  "an unknown time zone": (db) => db.sql`select ${"2027-01-01 00:00 Mars/X"}::timestamptz`,
   "a negative limit": (db) => db.sql`select 1 limit ${-1}`,
   "a NUL in a setting": (db) => db.session({ settings: { "app.tenant": "\0" } }),
 };
@@ -56,6 +58,7 @@ const OF_THE_PROGRAM: Calls = {
   "an unknown column": (db) => db.query("select missing from t"),
   "too few parameters": (db) => db.query("select ?", []),
   "a missing await": insert({ name: Promise.resolve("a") }),
+  "a body that is not awaited": insert(Promise.resolve({ name: "a" })),
   "a Map": insert({ name: "a", doc: new Map([[1, 2]]) }),
   "an unknown option beside a bad key": (db) =>
     db.query("delete from t", [], { idempotencyKey: "a b", timeout: 1 } as never),

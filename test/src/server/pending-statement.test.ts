@@ -1,23 +1,27 @@
 /** `one()`, `maybeOne()`, `options()` and `validate()` of the tag, on each thing that runs statements. */
 
+import { inspect, stripVTControlCharacters } from "node:util";
 import { type } from "arktype";
 import * as v from "valibot";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
 import { connect } from "../../../adapters/connectors/postgres/mod.ts";
 import {
+  type AnyHoldfastError,
   type Holdfast,
   InvalidRowError,
+  type PendingStatement,
   type Queryable,
   RowCountError,
   type RowSchema,
   sql,
 } from "../../../mod.ts";
+import { run } from "../../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 
 type Within = <T>(work: (on: Queryable) => Promise<T>) => Promise<T>;
 
-const failureOf = (call: PromiseLike<unknown>): Promise<any> =>
+const failureOf = (call: PromiseLike<unknown>): Promise<AnyHoldfastError> =>
   Promise.resolve(call).then(() => expect.unreachable("it has succeeded"), (error) => error);
 
 describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () => {
@@ -76,6 +80,7 @@ describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () 
         (on) => on.sql`with u as (update t set n = n + 1 returning id) select * from u`.maybeOne(),
       ],
       ["USAGE", (on) => on.sql`update t set n = n + 1`.maybeOne()],
+      ["USAGE", (on) => on.sql`update t set n = n + 1`.validate(z.object({}))],
       [
         "INVALID_ROW",
         (on) => on.sql`update t set n = n + 1 returning id`.validate(z.object({ id: z.string() })),
@@ -114,18 +119,35 @@ describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () 
       expect(await stored()).toEqual([1, 1]);
     });
 
-    test.each<[string, (statement: any) => unknown]>([
-      ["an unknown option", (one) => one.options({ timeout: 5 })],
-      ["a number for the options", (one) => one.options(500)],
-      ["a promise for the options", (one) => one.options(Promise.resolve({ raw: true }))],
-      ["no schema", (one) => one.validate({ id: Number })],
+    test("a statement is not sent if the argument of options() awaits or throws", async () => {
+      const later = await failureOf(
+        within(async (on) =>
+          await on.sql`update t set n = 1`.options({ raw: await Promise.resolve(true) })
+        ),
+      );
+      expect(later).toMatchObject({ code: "USAGE", executed: "no" });
+      const thrown = await failureOf(
+        within(async (on) =>
+          await on.sql`update t set n = 1`.validate(z.object({})).options({
+            raw: z.boolean().parse(7),
+          })
+        ),
+      );
+      expect([thrown.name, await stored()]).toEqual(["ZodError", [0, 0]]);
+    });
+
+    test.each<[string, (statement: PendingStatement) => unknown]>([
+      ["an unknown option", (one) => one.options({ timeout: 5 } as never)],
+      ["a number for the options", (one) => one.options(500 as never)],
+      ["a promise for the options", (one) => one.options(Promise.resolve({ raw: true }) as never)],
+      ["no schema", (one) => one.validate({ id: Number } as never)],
     ])("%s keeps the statement from running", async (_what, misuse) => {
       const error = await failureOf(within(async (on) => await misuse(on.sql`update t set n = 1`)));
       expect(error).toMatchObject({ code: "OPTION", executed: "no" });
       expect(await stored()).toEqual([0, 0]);
     });
 
-    test.each<[string, (statement: any) => unknown]>([
+    test.each<[string, (statement: PendingStatement) => unknown]>([
       ["options", (one) => one.options({ raw: true })],
       ["one()", (one) => one.one()],
       ["a schema", (one) => one.validate(z.object({}))],
@@ -196,7 +218,7 @@ describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () 
         ),
       )
     );
-    expect(error.cause.executed).toBe("no");
+    expect(error.cause).toMatchObject({ executed: "no" });
     expect(await stored()).toEqual([0, 0]);
   });
 
@@ -219,7 +241,9 @@ describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () 
         .validate(schema));
       expect(error).toBeInstanceOf(InvalidRowError);
       expect(error.column).toBe("doc");
-      expect(error.message).toBe('Row 2 does not fit the schema: the column "doc" is an object');
+      expect(error.message).toBe(
+        'Row 2 does not fit the schema: the column "doc" has the type Object',
+      );
       expect(error.cause).toBeUndefined();
     });
 
@@ -236,7 +260,23 @@ describe.skipIf(whyNoCluster())(`the tag's promise ${whyNoCluster() ?? ""}`, () 
     const throwing = v.object({ a: v.pipe(v.string(), v.transform(JSON.parse)) });
     const error = await failureOf(db.sql`select 'secret' as a`.validate(throwing));
     expect(error.code).toBe("INVALID_ROW");
-    expect(`${error.stack} ${error.cause}`).not.toContain("secret");
+    expect(inspect(error)).not.toContain("secret");
+  });
+
+  test("the promise is a native one, also if the global Promise was replaced before the import", async () => {
+    const program = `const Native = Promise;
+      globalThis.Promise = class extends Native {};
+      const { connect } = await import("./adapters/connectors/postgres/mod.ts");
+      await using db = connect(process.argv[1]);
+      const statement = db.sql\`select 1 as n\`;
+      console.log(statement.constructor === Native, await statement.one());`;
+    const { stdout } = await run("node", [
+      "--input-type=module",
+      "-e",
+      program,
+      cluster.primary.url(),
+    ]);
+    expect(stripVTControlCharacters(stdout)).toBe("true { n: 1 }\n");
   });
 
   test("an error's stack has the function that awaited one()", async () => {

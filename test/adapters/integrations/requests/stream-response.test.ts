@@ -20,6 +20,13 @@ describe.skipIf(whyNoCluster())(`streamResponse ${whyNoCluster() ?? ""}`, () => 
     for await (const { n } of on.stream<{ n: number }>(text)) yield `${n}\n`;
   }
 
+  test("rows in place of their lines are refused", async () => {
+    await expect(streamResponse(db.stream(numbers(1e9)) as never)).rejects.toMatchObject({
+      code: "USAGE",
+    });
+    expect(await db.sql`select 1 as n`.one()).toEqual({ n: 1 });
+  });
+
   describe.each<[string, (on: Holdfast, text: string) => AsyncIterable<string | Uint8Array>]>([
     ["a COPY", (on, text) => copyTo(on, `copy (${text}) to stdout`)],
     ["the lines of a stream", lines],

@@ -98,7 +98,7 @@ app.get("/payments/:id", async (c) => {
 app.get("/payments.csv", (c) => {
   const { readable, writable } = new TransformStream<Uint8Array>();
   const response = Promise.withResolvers<Response>();
-  asMerchant(c, async (tx) => {
+  void asMerchant(c, async (tx) => {
     const csv = await tx`copy (select id, amount_cents, created_at from payments order by id)
       to stdout csv header`.readable();
     response.resolve(new Response(readable, { headers: { "content-type": "text/csv" } }));

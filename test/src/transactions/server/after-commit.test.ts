@@ -63,7 +63,7 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
       ["a commit that fails", (tx) => tx.sql`insert into t values (1)`],
       ["a commit by a statement", (tx) => tx.sql`commit`],
     ])("none runs after %s", async (_cause, fail) => {
-      await expect(run((tx) => add(tx, 1).then(() => fail(tx)))).rejects.toThrow();
+      await expect(run((tx) => add(tx, 1).then(() => fail(tx)))).rejects.toBeInstanceOf(Error);
       expect([sent, await stored()]).toEqual([[], []]);
     });
 
@@ -167,7 +167,8 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
         for (const socket of [client, server]) socket.on("error", () => {});
         client.on("close", () => server.destroy());
         server.pipe(client);
-        client.on("data", async (bytes: Buffer) => {
+        client.on("data", (bytes: Buffer) => void forward(bytes));
+        async function forward(bytes: Buffer): Promise<void> {
           if (!isArmed || !bytes.includes("commit\0")) return void server.write(bytes);
           isArmed = false;
           server.unpipe(client);
@@ -178,7 +179,7 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
           server.destroy();
           await meanwhile?.();
           client.destroy();
-        });
+        }
       }).listen(0, "127.0.0.1");
       await new Promise((resolve) => proxy.once("listening", resolve));
       const url = new URL(cluster.primary.url());
@@ -188,7 +189,7 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
       return own;
     }
     const work = (label: string) => async (tx: Transaction): Promise<void> => {
-      const { id } = await tx.sql`insert into t values (1) returning id`.one();
+      const { id } = await tx.sql<{ id: number }>`insert into t values (1) returning id`.one();
       tx.afterCommit(() => sent.push(`${label} ${id}`));
     };
 
@@ -231,6 +232,27 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
       void held.sql`begin`;
       await expect(add(held, 3)).rejects.toMatchObject({ code: "USAGE" });
       expect([held.transactionState, await stored()]).toEqual(["open", [1]]);
+    });
+
+    test("other statements are refused meanwhile, because a rollback would undo them", async () => {
+      await using held = await db.reserve();
+      const outcomes = await Promise.allSettled([
+        held.sql`insert into t values (1)`,
+        add(held, 2, true),
+        held.sql`insert into t values (3)`,
+        held.stream("insert into t values (4) returning id").next(),
+      ]);
+      const refused = { reason: { code: "USAGE", executed: "no" } };
+      expect(outcomes).toMatchObject([
+        { status: "fulfilled" },
+        { status: "rejected" },
+        refused,
+        refused,
+      ]);
+      await held.transaction(async (tx) =>
+        tx.afterCommit(() => held.sql`insert into t values (5)`)
+      );
+      expect(await stored()).toEqual([1, 5]);
     });
 
     test("a lost connection commits nothing", async () => {

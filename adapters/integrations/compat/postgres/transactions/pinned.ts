@@ -15,6 +15,7 @@ import {
 } from "../../../../../mod.ts";
 import { handOver } from "../../../../../src/hand-over.ts";
 import { type Plan, planFor } from "../../../../../src/statement/statement-cache.ts";
+import { sendTogether } from "../../../../../src/transactions/reserved-steps.ts";
 import { timeoutOf } from "../../statements.ts";
 import { refusal, toPostgresError } from "../errors.ts";
 import { isLost } from "../one-session/one-connection.ts";
@@ -77,7 +78,7 @@ export class Pinned {
     const host = holder["~transferHost"];
     // A cancel for `query_timeout` is for one statement. On the application's client each has a timeout and a trace.
     const hasOwnLimits = parent.handle !== undefined || config.limit.timeoutMs !== undefined;
-    if (host.kind === "reserved" && !hasOwnLimits) host.owner.sendsTogether = true;
+    if (host.kind === "reserved" && !hasOwnLimits) sendTogether(host.owner);
     const run: Place["run"] = (sent, work) => {
       if (this.loss || this.isReleased) return this.#refuse();
       const plan = planFor(plans, sent.text, "postgres");
