@@ -10,7 +10,7 @@ import type { Result, Row } from "./model/result.ts";
 import type { QueryOptions } from "./options/call.ts";
 import type { Sql } from "./options/statement.ts";
 import { Pending, type PendingStatement, type Sender } from "./pending-statement.ts";
-import { template } from "./statement/tag/fragment.ts";
+import { ownTemplate } from "./statement/tag/fragment.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
 
@@ -59,7 +59,7 @@ export abstract class StatementRunner<
     strings: TemplateStringsArray,
     ...values: readonly unknown[]
   ): PendingStatement<R, Options> {
-    const { result } = new Pending(this["~sender"](), template(strings, ...values));
+    const { result } = new Pending(this["~sender"](), ownTemplate(strings, values as unknown[]));
     return result as never; // rows have the type that the caller declares
   }
 

@@ -23,26 +23,14 @@ import { render, type SqlFragment } from "../statement/tag/fragment.ts";
 
 /** A Standard Schema for one row, as zod, Valibot and ArkType make them. */
 export interface RowSchema<Output> {
-  /** The members that the standard defines. */
-  readonly "~standard": {
-    readonly validate: (row: unknown) => RowVerdict<Output> | Promise<RowVerdict<Output>>;
-  };
+  /** What the standard defines. */
+  readonly "~standard": { validate(row: unknown): Verdict<Output> | Promise<Verdict<Output>> };
 }
 
-/** What a {@link RowSchema} makes of a row: its output, or the issues that it has found. */
-export type RowVerdict<Output> =
-  | {
-    /** The row to return. */
-    readonly value: Output;
-    /** There are none. */
-    readonly issues?: undefined;
-  }
-  | {
-    /** The first step of the first one's path is taken as the column. */
-    readonly issues: readonly {
-      readonly path?: readonly (PropertyKey | { readonly key: unknown })[] | undefined;
-    }[];
-  };
+/** @ignore */
+type Verdict<Output> =
+  | { value: Output; issues?: undefined }
+  | { issues: readonly { path?: readonly (PropertyKey | { key: unknown })[] | undefined }[] };
 
 /** The statement whose rows are checked. */
 interface Checked {
@@ -68,7 +56,7 @@ export async function validated(
   const rows: Row[] = [];
   for (const row of result.rows) {
     // The messages of the libraries, and of a schema's own functions, show the value. So none is passed on.
-    let verdict: RowVerdict<Row> | undefined;
+    let verdict: Verdict<Row> | undefined;
     try {
       const answer = schema["~standard"].validate(row);
       verdict = "then" in answer ? await answer : answer;

@@ -97,6 +97,19 @@ export function template(
   strings: TemplateStringsArray,
   ...values: readonly unknown[]
 ): SqlFragment {
+  return hasBackslash(strings)
+    ? templateWithBackslashes(strings, values)
+    : fragment(strings, values);
+}
+
+/** As `template`, for a fragment that no application gets. Freezing it would take a third of the time of `db.sql`. */
+export function ownTemplate(strings: TemplateStringsArray, values: unknown[]): SqlFragment {
+  if (hasBackslash(strings)) return templateWithBackslashes(strings, values);
+  return new Fragment("text", Object.isFrozen(strings) ? strings : [...strings], nestAll(values));
+}
+
+/** Throws unless the texts are a template's. */
+function hasBackslash(strings: TemplateStringsArray): boolean {
   if (!Array.isArray(strings) || !Object.hasOwn(strings, "raw")) {
     throw new UsageError(
       "sql is a template tag: write sql`…${value}…`, not sql(…). For a name, a row or a list there are " +
@@ -106,11 +119,9 @@ export function template(
   for (let at = 0; at < strings.length; at++) {
     // A backslash makes the source longer than the text.
     const text: unknown = strings[at];
-    if (typeof text !== "string" || text.length !== strings.raw?.[at]?.length) {
-      return templateWithBackslashes(strings, values);
-    }
+    if (typeof text !== "string" || text.length !== strings.raw?.[at]?.length) return true;
   }
-  return fragment(strings, values);
+  return false;
 }
 
 /** Its `parts` are the texts that JavaScript has made of the source, because fingerprints consist of those. */
@@ -140,14 +151,19 @@ export function fragment(
   values: readonly unknown[],
   kind: "text" | "identifier" = "text",
 ): SqlFragment {
-  const own = [...values];
+  const own = Object.freeze(nestAll([...values]));
+  return Object.freeze(new Fragment(kind, Object.freeze([...parts]), own));
+}
+
+/** Replaces each `db.sql` in the list by its fragment. */
+function nestAll(own: unknown[]): unknown[] {
   for (let at = 0; at < own.length; at++) {
     const value = own[at];
     if (typeof value === "object") {
       own[at] = Array.isArray(value) ? nestedList(value) : nested(value);
     }
   }
-  return Object.freeze(new Fragment(kind, Object.freeze([...parts]), Object.freeze(own)));
+  return own;
 }
 
 /** The same fragment, with a function that may give it another form. */

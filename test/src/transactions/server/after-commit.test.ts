@@ -2,6 +2,7 @@
 
 import { connect as openSocket, createServer } from "node:net";
 import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { copyFrom } from "../../../../adapters/integrations/copy/mod.ts";
 import {
@@ -10,6 +11,8 @@ import {
   type Queryable,
   type Transaction,
 } from "../../../../mod.ts";
+import { startDouble } from "../../../adapters/connectors/planetscale/double.ts";
+import { startMysql, whyNoMysql } from "../../../adapters/connectors/planetscale/mysql.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../../support/cluster/mod.ts";
 
 type Run = <T>(work: (tx: Transaction) => Promise<T>) => Promise<T>;
@@ -266,3 +269,31 @@ describe.skipIf(whyNoCluster())(`transactions ${whyNoCluster() ?? ""}`, () => {
     });
   });
 });
+
+test.skipIf(whyNoMysql())(
+  "on a reserved connection to MySQL, a schema change fails the rest",
+  async () => {
+    const pair = await startMysql();
+    try {
+      await using double = await startDouble(pair);
+      await using db = connect(planetscale(double.url()));
+      await using held = await db.reserve();
+      const sent: number[] = [];
+      const add = (id: number, before: string) =>
+        held.transaction(async (tx) => {
+          tx.afterCommit(() => sent.push(id));
+          await tx.query(before);
+          await tx.transaction((inner) => inner.sql`insert into t values (${id})`);
+        });
+      await held.query("create table t (id int)");
+      await add(1, "select 1");
+      await expect(add(2, "create table u (id int)")).rejects.toMatchObject({
+        executed: "unknown",
+      });
+      expect([sent, (await held.query("select id from t")).rows]).toEqual([[1], [{ id: 1 }]]);
+    } finally {
+      await pair.stop();
+    }
+  },
+  120_000,
+);
