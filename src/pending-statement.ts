@@ -69,10 +69,10 @@ export class Pending {
     this.owner = sender["~statementOwner"];
     this.fragment = fragment;
     this.#isQuiet = sender["~isQuiet"] === true;
-    // Such a statement is refused, and without an `await` no stack would lead to its caller.
-    const caller = fragment.values.includes(undefined) ? new Error() : undefined;
+    // It is refused, and unawaited it has no stack to its caller. A transaction adds its own.
+    const caller = !this.owner.connection && fragment.values.includes(undefined) && new Error();
     const result = deferCall(this.owner.client, () => this.#start(sender), (error) => {
-      if (caller !== undefined) addFrames(error, caller);
+      if (caller) addFrames(error, caller);
       if (this.#isQuiet) this.result.catch(() => {});
     });
     this.result = marked(this, result);

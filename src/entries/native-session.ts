@@ -116,9 +116,9 @@ export class NativeSession {
     return this.#parts.defaults.settings;
   }
 
-  /** Its comment. As with the settings, each statement of a reservation has that of its own caller. */
-  get comment(): string | undefined {
-    return this.#parts.defaults.comment?.text;
+  /** Each statement of a reservation has the settings and the comment of its own caller. */
+  get defaults(): Pick<SessionInternals<Session>["defaults"], "settings" | "comment"> {
+    return this.#parts.defaults;
   }
 
   /** The error of `requireTenant` for the application's statements. The methods here serve the pool's own too, and do not ask. */

@@ -19,6 +19,7 @@ const RUNTIMES = [
   "workers",
   "here",
   "signer",
+  "temporal",
   "buffer-of",
   "body-context",
   "bun-request",

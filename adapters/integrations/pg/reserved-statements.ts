@@ -51,7 +51,7 @@ export class ReservedStatements {
   async run(
     reservation: Reservation,
     { plan, bound, needs }: Statement,
-    { settings: given, comment }: Pick<NativeSession, "settings" | "comment">,
+    { defaults: { settings: given, comment } }: Pick<NativeSession, "defaults">,
     forSession: boolean,
   ): Promise<RunResult> {
     const { state, applied } = this.#own, { session, usage: { running } } = this.#group;
@@ -76,7 +76,7 @@ export class ReservedStatements {
         timeoutMs,
         signal,
         settings,
-        comment,
+        comment: comment?.text,
         mayMove,
         mayDefer: of.control?.leavesOpen === true,
         isScript,

@@ -29,7 +29,7 @@ export function nameOf({ where }: Block): string {
  * else that of docs/replicas.md, which has three endpoints.
  */
 function clientOf(block: Block): Block | undefined {
-  if (/\b(?:const|using) db\b/.test(block.text) || !/\bdb[.,)]/.test(block.text)) return undefined;
+  if (/\b(?:const|using) db\b/.test(block.text) || !/\bdb[.,;)]/.test(block.text)) return undefined;
   return [pageOf(block), "docs/replicas.md"].flatMap(blocksIn)
     .find(({ text }) => text.startsWith("// db.js"));
 }

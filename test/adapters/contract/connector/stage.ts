@@ -33,8 +33,6 @@ export interface Words {
     readonly duplicate: string;
     readonly notNull: string;
     readonly check: string;
-    /** Half a letter in a parameter. */
-    readonly half: string;
   };
 }
 
@@ -50,7 +48,6 @@ const wordsFor = (sleepSeconds = 600): Readonly<Record<Connector["dialect"], Wor
       duplicate: "23505",
       notNull: "23502",
       check: "23514",
-      half: "NOT_UNICODE",
     },
   },
   mysql: {
@@ -64,7 +61,6 @@ const wordsFor = (sleepSeconds = 600): Readonly<Record<Connector["dialect"], Wor
       duplicate: "1062",
       notNull: "1048",
       check: "3819",
-      half: "PARAMETER",
     },
   },
 });

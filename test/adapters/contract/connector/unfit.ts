@@ -55,7 +55,7 @@ export const unfit: readonly ConnectorCase[] = [
     withConnection(`parameter: ${name} is rejected locally`, async (stage) => {
       const text = `select ${stage.words.text(1)} as v`;
       // First by the first run of a text, then by one that is prepared already.
-      const code = typeof value === "string" ? stage.words.code.half : undefined;
+      const code = typeof value === "string" ? "NOT_UNICODE" : undefined;
       for (let i = 0; i < 3; i++) await isRefused(stage, stage.run(text, [value]), code);
     })
   ),

@@ -29,9 +29,10 @@ for (const reason of new Set([missing, ...RECIPES.map((recipe) => recipe.missing
 
 const OK = "ok";
 
-test("every folder of examples/ but the demo is among the recipes", () => {
+// The payment service chooses its wait, and payments.test.ts takes it through an outage.
+test("every folder of examples/ but the demo and the payment service is among the recipes", () => {
   const listed = new Set(RECIPES.flatMap(({ name }) => /^examples\/[^:]+/.exec(name) ?? []));
-  expect([...listed, "examples/demo"].sort()).toEqual(
+  expect([...listed, "examples/demo", "examples/payments"].sort()).toEqual(
     globSync("examples/*/", { cwd: ROOT }).sort(),
   );
 });
