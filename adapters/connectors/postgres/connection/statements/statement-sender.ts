@@ -225,14 +225,14 @@ export class StatementSender implements PlanningContext {
   /** Writes Parse, Describe and any type check. */
   #writeParse(step: Step, plan: Plan, declared: readonly number[], isInTransaction: boolean): void {
     const { pipeline: { writes }, status: { isPooled } } = this;
-    const { mode, statement, check } = plan;
+    const { mode, statement, check } = plan, { comment } = step.options;
     let text = mode === "explained" ? EXPLAIN + step.text : step.text;
     if (mode === "prepare" && isPooled) {
       text += this.descriptions.poolerMark(this.settings.keyWith(step.options.settings));
     }
     if (plan.trial?.hasSavepoint) this.#writeCommand(step, SAVEPOINT);
     const name = check?.name ?? statement?.name ?? "";
-    writes.parse(name, withComment(text, step.options.comment), declared).describe("S", name);
+    writes.parse(name, comment ? withComment(text, comment) : text, declared).describe("S", name);
     if (check) step.commandsAhead += writeCheck(writes, check, isInTransaction);
   }
 
