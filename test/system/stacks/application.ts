@@ -14,12 +14,21 @@ export const BAD = "select 1, from nowhere";
 const SLOW = "select pg_sleep(2)";
 const KILL = "select pg_terminate_backend(pg_backend_pid())";
 const UNKNOWN = { unknown: 1 } as never;
+const REFUSING = {
+  "~standard": { version: 1, vendor: "test", validate: () => ({ issues: [{ message: "no" }] }) },
+} as const;
 const never = (): Promise<void> => new Promise(() => {});
 
 export const OF_EVERY_CONNECTOR: Cases = {
   myQuery: async (db) => void await db.query(BAD),
   myExecute: async (db) => void await db.execute(BAD),
   myTag: async (db) => void await db.sql`${sql.raw(BAD)}`,
+  myOne: async (db) => void await db.sql`select 1 union select 2`.one(),
+  myMaybeOne: async (db) => void await db.sql`${sql.raw(BAD)}`.maybeOne(),
+  myValidate: async (db) => void await db.sql`select 1`.validate(REFUSING),
+  myTagOption: async (db) => void await db.sql`select 1`.options(UNKNOWN),
+  myAfterCommit: async (db) =>
+    await db.transaction(async (tx) => tx.afterCommit(() => Promise.reject(new Error("unsent")))),
   myLazyTag: async (db) => void await lazySql(db)`${sql.raw(BAD)}`,
   myReturnedList: async (db) => void await db.transaction((tx) => [tx.query(BAD)]),
   myParameter: async (db) => void await db.sql`select ${undefined}`,
