@@ -28,9 +28,9 @@ export interface RowSchema<Output> {
 }
 
 /** @ignore */
-type Verdict<Output> =
-  | { value: Output; issues?: undefined }
-  | { issues: readonly { path?: readonly (PropertyKey | { key: unknown })[] | undefined }[] };
+type Verdict<Output> = { value: Output; issues?: undefined } | { issues: readonly Issue[] };
+/** @ignore */
+type Issue = { message: string; path?: readonly (PropertyKey | { key: unknown })[] | undefined };
 
 /** The statement whose rows are checked. */
 interface Checked {
