@@ -69,7 +69,7 @@ export class Pending {
     this.owner = sender["~statementOwner"];
     this.fragment = fragment;
     this.#isQuiet = sender["~isQuiet"] === true;
-    // It is refused, and unawaited it has no stack to its caller. A transaction adds its own.
+    // An undefined parameter fails later, so save the stack now. A transaction or reservation adds its caller itself.
     const caller = !this.owner.connection && fragment.values.includes(undefined) && new Error();
     const result = deferCall(this.owner.client, () => this.#start(sender), (error) => {
       if (caller) addFrames(error, caller);
