@@ -6,7 +6,8 @@
 
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { createApi, type DashboardApi, ResponseError, type TokenIdentity } from "./feed/api.ts";
+import type { TokenIdentity } from "../adapters/shared/api-format/operator.ts";
+import { createApi, type DashboardApi, messageOf, RequestError } from "./feed/api.ts";
 import { forgetToken, keepToken, takeToken } from "./feed/token.ts";
 import { Page } from "./view/page.tsx";
 import { SignIn } from "./view/sign-in.tsx";
@@ -16,6 +17,9 @@ interface SignedInUser {
   readonly caller: TokenIdentity;
   readonly api: DashboardApi;
 }
+
+/** The pause before a sign-in is repeated that the HTTP API has not answered. */
+const RETRY_MS = 3_000;
 
 function App(): JSX.Element {
   const [token, setToken] = useState(takeToken);
@@ -39,35 +43,58 @@ function App(): JSX.Element {
   }, []);
   useEffect(() => {
     if (token === undefined) return;
-    signIn(token).then((next) => {
-      keepToken(token);
+    const replaced = new AbortController();
+    keepToken(token);
+    const attempt = async (): Promise<void> => {
+      if (replaced.signal.aborted) return;
+      const result = await signIn(token);
+      if (replaced.signal.aborted) return;
+      if ("refusal" in result) return signOut(result.refusal);
+      if ("failure" in result) {
+        setProblem(`${result.failure} The page keeps your token, and tries again.`);
+        setTimeout(() => void attempt(), RETRY_MS);
+        return;
+      }
       setProblem(undefined);
-      setUser(next);
-    }, (error: unknown) => signOut(signInErrorMessage(error)));
+      setUser(result);
+    };
+    void attempt();
+    return () => replaced.abort();
   }, [token]);
+  const isBusy = token !== undefined && problem === undefined;
+  const onToken = (next: string): void => {
+    if (next !== token) setProblem(undefined);
+    setToken(next);
+  };
   return user
     ? <Page caller={user.caller} api={user.api} onSignOut={signOut} />
-    : <SignIn problem={problem} isBusy={token !== undefined} onToken={setToken} />;
+    : <SignIn problem={problem} isBusy={isBusy} onToken={onToken} />;
 }
 
-async function signIn(token: string): Promise<SignedInUser> {
+/** A `refusal` is about the token. A `failure` is not, and may pass. */
+async function signIn(
+  token: string,
+): Promise<SignedInUser | { readonly refusal: string } | { readonly failure: string }> {
+  // No header can carry other characters.
+  if (!/^[ -~]+$/.test(token)) {
+    return {
+      refusal:
+        "This is no token: it is empty, or has a character that is not ASCII. Copy it again.",
+    };
+  }
   const api = createApi(token);
-  const caller = await (await api.request("whoami")).json() as TokenIdentity; // the route's response schema
-  if (!caller.scopes.some((scope) => scope === "stats" || scope === "admin")) {
-    throw new Error(`This token lacks the stats scope, which the dashboard requires.`);
+  try {
+    const caller = await api.sendJson<TokenIdentity>("GET", "whoami");
+    return caller.scopes.some((scope) => scope === "stats" || scope === "admin")
+      ? { caller, api }
+      : { refusal: "This token lacks the stats scope, which the dashboard requires." };
+  } catch (error) {
+    if (!(error instanceof RequestError && error.isRefusal)) return { failure: messageOf(error) };
+    return { refusal: error.status === 401 ? INVALID_TOKEN : error.message };
   }
-  return { caller, api };
 }
 
-function signInErrorMessage(error: unknown): string {
-  if (error instanceof ResponseError) {
-    return error.status === 401
-      ? "This token is invalid or has expired. Check that you copied the whole token, or request a new one."
-      : error.message;
-  }
-  return error instanceof TypeError
-    ? "The server is not responding. Try again in a moment."
-    : String(error instanceof Error ? error.message : error);
-}
+const INVALID_TOKEN =
+  "This token is invalid or has expired. Check that you copied the whole token, or request a new one.";
 
 render(<App />, document.body);

@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { messageOf } from "../src/model/failure.ts";
+import { failoverGrants } from "../test/support/cluster/mod.ts";
 import { LocalCluster } from "./cluster/local-cluster.ts";
 import { abortOnSignals, takeCommands } from "./cluster/prompt.ts";
 import { ROOT } from "./step.ts";
@@ -41,6 +42,10 @@ async function choosePort(wanted: string | undefined): Promise<number> {
   return address.port;
 }
 
+function newToken(): string {
+  return randomBytes(16).toString("hex");
+}
+
 async function isUp(url: string): Promise<boolean> {
   return await fetch(url).then(({ status }) => status > 0, () => false);
 }
@@ -58,15 +63,20 @@ async function main(): Promise<void> {
   const stopped = abortOnSignals();
   const port = await choosePort(process.env["PORT"]);
   console.log("Building a primary and two streaming replicas …");
-  await using cluster = await LocalCluster.start(2);
+  await using cluster = await LocalCluster.start(2, failoverGrants());
   await cluster.sql(readFileSync(join(ROOT, "examples/orders.sql"), "utf8"));
   // The example's own items run out after two orders.
   await cluster.sql("insert into stock values ('nail', 1000000)");
   const folder = mkdtempSync(join(tmpdir(), "holdfast-dev-"));
-  const token = randomBytes(16).toString("hex");
+  const [token, adminToken] = [newToken(), newToken()];
   const secrets = join(folder, "secrets.env");
   const urls = cluster.urls.join(" ");
-  writeFileSync(secrets, `DATABASE_URLS="${urls}"\nHOLDFAST_TOKEN="${token}"\n`, { mode: 0o600 });
+  const lines = [
+    `DATABASE_URLS="${urls}"`,
+    `HOLDFAST_TOKEN="${token}"`,
+    `HOLDFAST_ADMIN_TOKEN="${adminToken}"`,
+  ];
+  writeFileSync(secrets, `${lines.join("\n")}\n`, { mode: 0o600 });
   const wrangler = spawn(process.execPath, [
     join(ROOT, "node_modules/wrangler/bin/wrangler.js"),
     "dev",
@@ -98,7 +108,8 @@ async function main(): Promise<void> {
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
     if (!stopped.signal.aborted) {
-      console.log(`\n  The dashboard:  ${url}/db#token=${token}`);
+      console.log(`\n  The dashboard:        ${url}/db#token=${token}`);
+      console.log(`  With an admin token:  ${url}/db#token=${adminToken}`);
       console.log(`\n  ${url}/health\n  ${url}/stats\n  token ${token}\n`);
       console.log(`  curl -H "authorization: Bearer ${token}" ${url}/health`);
       const order = `'{ "key": "'$RANDOM'", "item": "nail" }'`;

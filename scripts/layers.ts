@@ -57,6 +57,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "lazy-sql.ts",
       "read-only-query.ts",
       "check-health.ts",
+      "operator-abilities.ts",
       "entries/",
     ],
   },
@@ -165,6 +166,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
     imports: [
       "src/pool/session-reset/",
       "src/check-health.ts",
+      "src/operator-abilities.ts",
       "src/read-only-query.ts",
       "src/streaming/stream.ts",
     ],

@@ -11,6 +11,9 @@ import { query } from "./call/query.ts";
 import { isWaking } from "./pool/reached.ts";
 import { awaitContest } from "./failover/waiting/find-primary.ts";
 import { noteOperatorCheck, runDueProbes } from "./health/probes/monitor.ts";
+import { hostsOf } from "./health/hosts.ts";
+import { FAST_INTERVAL_MS } from "./health/rules/probe-schedule.ts";
+import { isBarred } from "./model/role-event.ts";
 import { blockingError } from "./health/unavailable-reason.ts";
 import { hasStopped, STOPPED_AFTER_MS } from "./health/rules/replication-lag.ts";
 import { reportLagNews } from "./sharing/shared-lag.ts";
@@ -28,30 +31,27 @@ const READY_MS = 1_000;
 const PATIENCE_MS = 300;
 /** A result is recent for two checks at the default interval, with their jitter. */
 const RECENT_MS = 22_000;
-/** How long statistics wait for the checks of a server that is back: a login and a few round trips to another continent. */
+/** How long an operator waits for the checks of a server that is back, or is acted on: a login and a few round trips to another continent. */
 const RETURN_MS = 2_000;
 
 /** What the result is for. A stream of statistics and readiness are asked all day, and add no sync to the schedule. */
 export type HealthQuestion = "readiness" | "statistics" | "stream";
 
 type Answer = (value: unknown) => void;
+type Task = (scope: IoScope, answer: Answer) => Promise<void>;
+/** Gets the checks, which may go on after the answer. */
+export type KeepAlive = (work: Promise<unknown>) => void;
 
 /**
  * Reads the store, and checks the endpoints whose last result is too old. Resolves to whether a primary can serve a call.
- * `keep` gets the checks, which may go on after that.
  */
 export async function checkHealth(
   db: Holdfast,
   question: HealthQuestion,
-  keep: (work: Promise<unknown>) => void,
+  keep: KeepAlive,
 ): Promise<boolean> {
   const { client } = db["~current"]()["~parts"];
-  /** Waits until the task answers, which may be before its end. */
-  const untilAnswer = (task: (scope: IoScope, answer: Answer) => Promise<void>): Promise<unknown> =>
-    new Promise((resolve, reject) => {
-      startBackgroundTasks(client);
-      keep(inCallerScope(client, (scope) => task(scope, resolve)).catch(reject));
-    });
+  const untilAnswer = (task: Task): Promise<unknown> => answerOf(client, task, keep);
   if (client.sharedState && !client.closed) {
     await untilAnswer((scope, answer) => readStore(scope, question, answer));
   }
@@ -62,7 +62,8 @@ export async function checkHealth(
     const age = isForLag
       ? client.runtime.clock.now() - one.roleCheck.checkedAt
       : ageMs(client, one);
-    return age > maxAgeMs(client, one, question);
+    return age > maxAgeMs(client, one, question) ||
+      (question !== "readiness" && isUncheckedSinceChange(client, one));
   });
   if (due.length > 0 && !client.closed) {
     await untilAnswer((scope, answer) => check(scope, due, question, answer));
@@ -76,6 +77,58 @@ export async function checkHealth(
     });
   }
   return !client.closed && all.some(canServeWrites);
+}
+
+/**
+ * Checks these endpoints however recent their results are, before an operator acts on them. One that fails is checked
+ * until it answers or counts as down.
+ */
+export async function checkNow(
+  db: Holdfast,
+  ids: readonly string[],
+  keep: KeepAlive,
+): Promise<void> {
+  const { client } = db["~current"]()["~parts"];
+  if (client.closed) return;
+  await answerOf(client, async (scope, answer) => {
+    await client.hooks.refreshSharedState?.(scope, true);
+    const hosts = ids.flatMap((id) => hostsOf(client, id));
+    const checks = Promise.all(hosts.map((one) => checkUntilSure(scope, one)));
+    answer(await wait(scope, undefined, RETURN_MS, checks));
+    await checks;
+  }, keep);
+}
+
+async function checkUntilSure(scope: IoScope, endpoint: EndpointState): Promise<void> {
+  for (let left = scope.client.settings.probe.fall; left > 0; left--) {
+    const { alive } = await requestVitals(scope, endpoint);
+    if (alive || endpoint.health.state === "down") return;
+    if (await wait(scope, undefined, FAST_INTERVAL_MS) === "closed") return;
+  }
+}
+
+/** Waits until the task answers, which may be before its end. */
+function answerOf(client: ClientState, task: Task, keep: KeepAlive): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    startBackgroundTasks(client);
+    keep(inCallerScope(client, (scope) => task(scope, resolve)).catch(reject));
+  });
+}
+
+/**
+ * Whether this client's last check is from before the primary changed, or the server was released. The store does not say
+ * what a server does after a failover, and knows nothing against one that died while it was isolated.
+ */
+function isUncheckedSinceChange(
+  { sharedState, topology: { decision } }: ClientState,
+  { connector, member, roleCheck, shared: { changes: [last], downSince } }: EndpointState,
+): boolean {
+  if (connector.scalesToZero === true || member.draining || downSince !== undefined) return false;
+  const takenAt = sharedState?.cached?.takenAt ?? NaN;
+  const isAfterRelease = last?.change === "released" && roleCheck.checkedAt < takenAt - last.agoMs;
+  const isAfterFailover = decision !== undefined && decision.reason !== "found" &&
+    roleCheck.checkedAt < decision.at;
+  return isAfterRelease || isAfterFailover;
 }
 
 async function readStore(
@@ -159,7 +212,10 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   const isSought = mayBePrimary(endpoint) || ![...client.endpoints.values()].some(canServeWrites);
   if (isForReadiness && isSought) return READY_MS;
   // A new client checks once for itself: the store knows nothing of refused logins, or of the last seconds.
-  const isLeftToOthers = ageMs(client, endpoint) < Infinity &&
+  // It has no findings on an isolated server either, nor the reason why one is barred.
+  const isInStore = endpoint.shared.downSince !== undefined ||
+    (endpoint.circuit.phase !== "isolated" && !isBarred(member.role));
+  const isLeftToOthers = ageMs(client, endpoint) < Infinity && (isForReadiness || isInStore) &&
     client.hooks.sharedMonitoring?.isMonitoredElsewhere(endpoint);
   if (member.draining || isLeftToOthers) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.

@@ -6,27 +6,28 @@
 
 import type { ProblemBody } from "../../adapters/shared/api-format/problem.ts";
 
-/** The token's name and scopes, from `GET /whoami`. */
-export interface TokenIdentity {
-  readonly name: string;
-  readonly scopes: readonly string[];
-}
+/** A request that has failed. Its message is for the user. */
+export class RequestError extends Error {
+  /** Whether the HTTP API has refused the token. Any other failure may pass. */
+  readonly isRefusal: boolean;
+  /** `undefined`: there was no response. */
+  readonly status: number | undefined;
 
-/** An error response of the HTTP API. */
-export class ResponseError extends Error {
-  readonly status: number;
-  constructor(status: number, message: string) {
+  constructor(message: string, status?: number) {
     super(message);
     this.status = status;
+    this.isRefusal = status === 401 || status === 403;
   }
 }
 
+type Method = "GET" | "POST" | "DELETE";
+
 /** Sends requests to the HTTP API with one token. */
 export interface DashboardApi {
-  /** @throws a {@link ResponseError} for an error status, or a `TypeError` for a network failure */
+  /** @throws a {@link RequestError} */
   readonly request: (route: string, init?: RequestInit) => Promise<Response>;
   /** Sends `body` as JSON, and returns the parsed response. */
-  readonly sendJson: <T>(method: "POST" | "DELETE", route: string, body?: unknown) => Promise<T>;
+  readonly sendJson: <T>(method: Method, route: string, body?: unknown) => Promise<T>;
 }
 
 /** Appends the route to the page's path. A plain relative URL would resolve differently under `/db` and `/db/`. */
@@ -39,22 +40,37 @@ export function createApi(token: string): DashboardApi {
   const request: DashboardApi["request"] = async (route, init = {}) => {
     const headers = new Headers(init.headers);
     headers.set("authorization", `Bearer ${token}`);
-    const response = await fetch(urlOf(route), { ...init, headers, cache: "no-store" });
-    if (!response.ok) throw new ResponseError(response.status, await reasonOf(response));
-    return response;
+    const response = await fetch(urlOf(route), { ...init, headers, cache: "no-store" })
+      .catch(() => {
+        throw unanswered("The server is not responding.", init.method);
+      });
+    if (response.ok) return response;
+    const { status } = response;
+    const body = await response.json().catch(() => undefined) as Partial<ProblemBody> | undefined;
+    const message = body?.error?.message;
+    throw message === undefined
+      ? unanswered(`The server responded with status ${status}.`, init.method, status)
+      : new RequestError(message, status);
   };
   return {
     request,
-    async sendJson<T>(method: "POST" | "DELETE", route: string, body?: unknown): Promise<T> {
+    async sendJson<T>(method: Method, route: string, body?: unknown): Promise<T> {
       const headers = { "content-type": "application/json" };
       const response = await request(route, { method, headers, body: JSON.stringify(body) });
-      return await response.json() as T; // the caller names the route's response type
+      return await response.json().catch(() => {
+        throw unanswered("The server's response could not be read.", method);
+      }) as T; // the caller names the route's response type
     },
   };
 }
 
-async function reasonOf(response: Response): Promise<string> {
-  const fallback = `The server responded with status ${response.status}.`;
-  const body = await response.json().catch(() => undefined) as Partial<ProblemBody> | undefined;
-  return body?.error?.message ?? fallback;
+/** The HTTP API itself has not answered, so it may have received an action all the same. */
+function unanswered(what: string, method = "GET", status?: number): RequestError {
+  const doubt = " The action may have been carried out: check its result before you repeat it.";
+  return new RequestError(method === "GET" ? what : what + doubt, status);
+}
+
+/** What the page shows for anything that was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -5,7 +5,7 @@
  */
 
 import { createFrameReader, type EventFrame } from "./frames.ts";
-import { type DashboardApi, ResponseError } from "./api.ts";
+import { type DashboardApi, RequestError } from "./api.ts";
 
 /** The state of the connection to the event stream. */
 export type FeedConnection =
@@ -19,7 +19,7 @@ export type FeedConnection =
 /** Receives a feed's events and the changes of its connection state. */
 export interface FeedListener {
   readonly onFrame: (frame: EventFrame) => void;
-  /** A Worker has ended the stream. The next one may come from another isolate, and begins with its past events. */
+  /** A stream has begun. It may come from another process or isolate than the one before. */
   readonly onRenewal: () => void;
   readonly onConnection: (connection: FeedConnection) => void;
 }
@@ -55,6 +55,7 @@ export function openFeed(
         headers: lastId === undefined ? {} : { "last-event-id": lastId },
         signal: AbortSignal.any([closed.signal, idle.signal]),
       });
+      onRenewal();
       const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
       const parse = createFrameReader();
       for (;;) {
@@ -94,13 +95,10 @@ export function openFeed(
       try {
         const openedAt = Date.now();
         await read();
-        if (Date.now() - openedAt > MAX_BACKOFF_MS) {
-          lastId = undefined;
-          onRenewal();
-          continue;
-        }
+        // A Worker ends each stream after a while.
+        if (Date.now() - openedAt > MAX_BACKOFF_MS) continue;
       } catch (error) {
-        if (error instanceof ResponseError && (error.status === 401 || error.status === 403)) {
+        if (error instanceof RequestError && error.isRefusal) {
           onConnection({ state: "refused", because: error.message });
           return;
         }

@@ -7,7 +7,7 @@
 import { isBarred } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, HoldfastEvent, Stats } from "../../mod.ts";
 import { type Audit, entryOf } from "../text/entry.ts";
-import { type EventLogEntry, withEntry } from "../text/log.ts";
+import { type EventLogEntry, isKnown, withEntry } from "../text/log.ts";
 import type { EventFrame } from "./frames.ts";
 
 /** The charts' values at one instant. A latency is `undefined` if none was measured. */
@@ -39,6 +39,8 @@ export interface DashboardState {
   /** The time of the latest statistics by the server's clock. `receivedAt` is their arrival by the browser's clock. */
   readonly at: number;
   readonly receivedAt: number;
+  /** `at` when the present stream began. */
+  readonly renewedAt: number;
   readonly stats?: Stats;
   /** The sample whose counters the next statistics continue. */
   readonly last?: ChartSample | undefined;
@@ -54,6 +56,7 @@ export interface DashboardState {
 export const INITIAL_STATE: DashboardState = {
   at: 0,
   receivedAt: 0,
+  renewedAt: -Infinity,
   samples: [],
   entries: [],
   failover: undefined,
@@ -64,6 +67,9 @@ export const INITIAL_STATE: DashboardState = {
 const MAX_SPAN_MS = 180_000;
 /** The shortest time range of the charts. */
 const MIN_SPAN_MS = 30_000;
+
+/** For this long a new isolate reports states that are not new: it reads the store, and checks each server. */
+const START_MS = 15_000;
 
 /** The charts' current time range, which grows as the page collects samples. */
 export function spanOf({ samples, at }: DashboardState): number {
@@ -84,11 +90,12 @@ export function applyFrame(state: DashboardState, frame: EventFrame, now: number
   if (event === undefined && audit === undefined) return state;
   const entry = entryOf(event ?? { type: "audit", ...audit as Audit }, at);
   const failover = event?.type === "failover" ? withStep(state.failover, event) : state.failover;
+  const isNews = entry && !(at - state.renewedAt < START_MS && isKnown(state.entries, entry));
   return {
     ...state,
     failover,
     barred: event?.type === "role" ? withRole(state.barred, event) : state.barred,
-    entries: entry ? withEntry(state.entries, unlessBarred(entry, state.barred)) : state.entries,
+    entries: isNews ? withEntry(state.entries, unlessBarred(entry, state.barred)) : state.entries,
   };
 }
 
@@ -106,9 +113,9 @@ function unlessBarred(entry: EventLogEntry, barred: readonly string[]): EventLog
   return isBarredReturn ? { ...entry, tone: "neutral", isDetail: true } : entry;
 }
 
-/** Forgets what holds for one isolate only. */
+/** Forgets what holds for one process or isolate only. */
 export function renewed(state: DashboardState): DashboardState {
-  return { ...state, entries: [], failover: undefined, last: undefined };
+  return { ...state, renewedAt: state.at, failover: undefined, last: undefined };
 }
 
 function withStats(state: DashboardState, stats: Stats): DashboardState {

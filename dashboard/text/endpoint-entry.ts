@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { HoldfastEvent } from "../../mod.ts";
+import type { HoldfastEvent, ReturnState } from "../../mod.ts";
 import { BECAUSE_DOWN } from "../../src/model/endpoint.ts";
 import type { EntryContent } from "./log.ts";
 import { duration } from "./numbers.ts";
@@ -25,8 +25,30 @@ export type EndpointEvent = Extract<HoldfastEvent, {
 }>;
 
 export function describeEndpointEvent(event: EndpointEvent): EntryContent {
-  return { endpoint: event.endpoint, ...describeEvent(event) };
+  const is = stateIn(event);
+  return {
+    endpoint: event.endpoint,
+    ...describeEvent(event),
+    ...(is !== undefined && { state: { of: event.type, is } }),
+  };
 }
+
+/** The state that the endpoint is in after the event, for the types of events that have one. */
+function stateIn(event: EndpointEvent): string | undefined {
+  if (event.type === "returned") return event.state;
+  if (event.type === "vitals") return event.signs.join();
+  const hasState = event.type === "circuit" || event.type === "health" || event.type === "role";
+  return hasState ? event.to : undefined;
+}
+
+/** The endpoint's row has the advice. */
+const RETURNS: Readonly<Record<ReturnState, EntryContent>> = {
+  stillPrimary: { tone: "down", text: "runs as a second primary, and gets no calls" },
+  following: { tone: "neutral", text: "does not follow the primary yet", isDetail: true },
+  diverged: { tone: "warning", text: "does not follow the primary, and needs a repair" },
+  foreign: { tone: "neutral", text: "answers, but is of another database", isDetail: true },
+  takenBack: { tone: "ok", text: "gets calls again", isDetail: true },
+};
 
 function describeEvent(event: EndpointEvent): EntryContent {
   switch (event.type) {
@@ -45,21 +67,22 @@ function describeEvent(event: EndpointEvent): EntryContent {
     case "role":
       return describeRole(event);
     case "returned":
-      return { tone: event.state === "takenBack" ? "ok" : "warning", text: event.because };
+      return RETURNS[event.state];
     case "ejection":
       return event.change === "ejected"
         ? { tone: "warning", text: `is temporarily ejected: ${event.because}` }
         : { tone: "ok", text: "is no longer ejected" };
     case "ramp":
+      // A release begins one before a check has shown that the server answers.
       return event.phase === "started"
         ? {
-          tone: "ok",
-          text: `is back in rotation, with a slow start of ${duration(event.overMs)}`,
-          topic: "recovery",
+          tone: "neutral",
+          text: `begins a slow start of ${duration(event.overMs)}`,
+          isDetail: true,
         }
-        : { tone: "ok", text: "has finished its slow start", isDetail: true };
+        : { tone: "neutral", text: "has finished its slow start", isDetail: true };
     case "recovery":
-      return { tone: "neutral", text: `Recovery: ${event.because}`, isDetail: true };
+      return { tone: "neutral", text: `is being recovered: ${event.because}`, isDetail: true };
     case "endpoint":
       return { tone: "manual", text: CHANGES[event.change] };
     case "pool":
@@ -69,9 +92,12 @@ function describeEvent(event: EndpointEvent): EntryContent {
         isDetail: true,
       };
     case "vitals":
-      return event.signs.length === 0
-        ? { tone: "ok", text: "has no more health warnings" }
-        : { tone: "warning", text: withoutPenalties(event.because) || event.signs.join(", ") };
+      return event.signs.length === 0 ? { tone: "ok", text: "has no more health warnings" } : {
+        tone: "warning",
+        text: `has a health warning: ${
+          withoutPenalties(event.because) || "its lag is over maxLagMs"
+        }`,
+      };
     default:
       return event satisfies never;
   }
@@ -85,7 +111,7 @@ function withoutPenalties(because: readonly string[]): string {
 const CHANGES = {
   added: "was added",
   draining: "is draining: running calls can finish",
-  removed: "was removed",
+  removed: "was removed from this process",
 } as const;
 
 function describeCircuit(
@@ -101,7 +127,7 @@ function describeCircuit(
     };
   }
   if (to === "closed") {
-    return { tone: "ok", text: `has a closed circuit again: ${because}`, topic: "recovery" };
+    return { tone: "ok", text: `is back in rotation: ${because}`, topic: "recovery" };
   }
   return from === "halfOpen"
     ? { tone: "neutral", text: `has an open circuit again: ${because}`, isDetail: true }
@@ -133,13 +159,13 @@ function describeRole({ from, to }: Extract<EndpointEvent, { type: "role" }>): E
     case "outdated":
       return {
         tone: "warning",
-        text: "is outdated, and receives no calls",
+        text: "is outdated, and gets no calls",
         topic: "role",
       };
     case "foreign":
-      return { tone: "down", text: "leads to another cluster or database, and receives no calls" };
+      return { tone: "down", text: "leads to another cluster or database, and gets no calls" };
     case "unknown":
-      return { tone: "neutral", text: "has not reported its role yet", isDetail: true };
+      return { tone: "neutral", text: "has no certain role", isDetail: true };
     default:
       return to satisfies never;
   }

@@ -58,14 +58,7 @@ function describeEvent(
         }
         : { tone: "ok", text: `Shared state is available again (${event.store})` };
     case "alert":
-      return event.phase === "firing"
-        ? { tone: "down", text: `Alert ${event.rule}: ${event.says} (${alertValue(event.value)})` }
-        : {
-          tone: "ok",
-          text: `Alert ${event.rule} resolved${event.endpoint ? ` for ${event.endpoint}` : ""} (${
-            alertValue(event.value)
-          })`,
-        };
+      return describeAlert(event);
     case "history":
       return { tone: "down", text: event.because };
     case "audit":
@@ -84,6 +77,18 @@ function describeEvent(
     default:
       return event satisfies never;
   }
+}
+
+function describeAlert(
+  { rule, phase, says, value, endpoint }: Extract<HoldfastEvent, { type: "alert" }>,
+): EntryContent {
+  const state = { of: `alert ${rule} ${endpoint}`, is: phase };
+  const name = `Alert ${rule}${endpoint === undefined ? "" : ` for ${endpoint}`}`;
+  if (phase === "resolved") return { tone: "ok", text: `${name} has ended`, state };
+  // Further sentences describe the servers, as their rows do.
+  const [rulesText] = says.split(". ", 1);
+  const figure = value === 1 ? "" : ` (${alertValue(value)})`;
+  return { tone: "down", text: `${name}: ${rulesText}${figure}`, state };
 }
 
 /** The event does not tell whether a call that was sent on has succeeded, nor how long each one waited. */
@@ -107,16 +112,21 @@ function describeFailover(event: Extract<HoldfastEvent, { type: "failover" }>): 
       // A step that comes with a reason needs an operator's attention, so it is always shown.
       return because === undefined
         ? { tone: "neutral", text: `Failover: ${step}`, isDetail: true }
-        : { tone: "warning", endpoint: from, text: because };
+        : { tone: "warning", text: `After the failover, ${because}` };
     case "done":
-      return to === undefined
-        ? { tone: "ok", text: `Another endpoint took over from ${from}` }
-        : { tone: "ok", endpoint: to, text: `took over from ${from}`, topic: "role" };
+      if (to === undefined) return { tone: "ok", text: `Another endpoint took over from ${from}` };
+      return {
+        tone: because === undefined ? "ok" : "warning",
+        endpoint: to,
+        text: `took over from ${from}${because === undefined ? "" : `, but ${because}`}`,
+        topic: "role",
+      };
     case "failed":
       return {
         tone: "warning",
-        endpoint: from,
-        text: `cannot fail over now: ${because ?? "unknown reason"}`,
+        text: to === undefined
+          ? `No failover from ${from} is possible now: ${because}`
+          : `Failover from ${from} to ${to} failed: ${because}`,
       };
     default:
       return phase satisfies never;

@@ -18,6 +18,8 @@ export interface EntryContent {
   readonly topic?: "outage" | "recovery" | "role";
   /** Recent entries with the same key are merged and counted. */
   readonly key?: string;
+  /** The state that the entry reports. */
+  readonly state?: { readonly of: string; readonly is: string };
 }
 
 /** An entry of the event log. */
@@ -28,6 +30,15 @@ export interface EventLogEntry extends EntryContent {
 }
 
 const MAX_ENTRIES = 200;
+
+/** Whether the entry reports the state that the log has last reported. */
+export function isKnown(
+  entries: readonly EventLogEntry[],
+  { state, endpoint }: EventLogEntry,
+): boolean {
+  const last = entries.find((old) => old.endpoint === endpoint && old.state?.of === state?.of);
+  return state !== undefined && last?.state?.is === state.is;
+}
 
 /** Adds an entry to the event log. Repeats of a recent entry are merged into one entry with a count. */
 export function withEntry(

@@ -33,6 +33,14 @@ export function statusOf(endpoint: EndpointStats): StatusLabel {
   return { tone: "ok", label: "Healthy" };
 }
 
+/** What an operator has to do for a server that gets no calls because of its role. */
+export function adviceFor({ advice, role, health }: EndpointStats): string | undefined {
+  if (advice !== undefined) return `${advice}.`;
+  return role === "outdated" && health === "down"
+    ? "It lacks the writes since the last failover. Before it can get calls again, it has to replicate from the primary."
+    : undefined;
+}
+
 /** Whether the endpoint is in rotation, which includes slow start. */
 export function isInRotation(endpoint: EndpointStats): boolean {
   return !endpoint.draining && endpoint.circuit === "closed" && endpoint.health !== "down" &&

@@ -18,6 +18,8 @@ export interface ClusterSummary {
   readonly impact: string;
 }
 
+const TONES_BY_GRAVITY: readonly Tone[] = ["down", "warning", "manual"];
+
 export function summarise(stats: Stats, failover: FailoverProgress | undefined): ClusterSummary {
   const { endpoints, primary, disputed } = stats;
   const impact = describeRouting(stats);
@@ -47,7 +49,7 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
       refusing.some(({ id, role }) => primary === undefined ? role === "unknown" : id === primary)
     ) {
       const text = `Logins fail at ${list(refusing.map(({ id }) => id))}`;
-      return { tone: "down", text, impact: describeRouting(stats, "a login succeeds") };
+      return { tone: "down", text, impact };
     }
     const text = primary === undefined
       ? "There is no primary"
@@ -60,17 +62,12 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
     id: endpoint.id,
     ...statusOf(endpoint),
   }));
-  for (const tone of ["down", "warning", "manual"] as const) {
-    const matching = statuses.filter((endpoint) => endpoint.tone === tone);
-    const [first, ...others] = matching;
-    if (first === undefined) continue;
-    const phrase = others.every(({ label }) => label === first.label)
-      ? phraseOf(first.label)
-      : "unhealthy";
-    const text = `${list(matching.map(({ id }) => id))} ${
-      others.length === 0 ? "is" : "are"
-    } ${phrase}`;
-    return { tone, text, impact };
+  const troubled = TONES_BY_GRAVITY.flatMap((tone) => statuses.filter((one) => one.tone === tone));
+  if (troubled[0]) {
+    const text = [...Map.groupBy(troubled, ({ label }) => phraseOf(label))]
+      .map(([phrase, all]) => `${list(all.map(({ id }) => id))} ${all[1] ? "are" : "is"} ${phrase}`)
+      .join("; ");
+    return { tone: troubled[0].tone, text, impact };
   }
   // An alert can outlast its cause, or be about something other than the endpoints' health.
   if (stats.alerts.firing.length > 0) {
@@ -91,25 +88,20 @@ export function isUndiscovered({ endpoints }: Stats): boolean {
 
 /** A status label as part of a sentence. Omits the slow start's percentage, which changes every second. */
 function phraseOf(label: string): string {
+  if (label === "Half-open") return "getting trial calls";
   return label.startsWith("Slow start") ? "in slow start" : label.toLowerCase();
 }
 
-function describeRouting(
-  stats: Stats,
-  until = "there is a primary",
-): string {
-  const { endpoints, primary, buffer } = stats;
+function describeRouting(stats: Stats): string {
+  const { endpoints, primary, buffer, sharing } = stats;
   const serving = endpoints.filter(isInRotation);
-  const writes = takesWrites(stats)
-    ? `Writes go to ${primary}`
-    : buffer.phase === "buffering"
-    ? `${count(buffer.waiting, "call")} waiting for a primary`
-    : `Writes fail until ${until}`;
+  const waiting = buffer.waiting > 0 ? `, with ${count(buffer.waiting, "call")} waiting` : "";
+  const writes = takesWrites(stats) ? `Writes go to ${primary}` : `Writes are stopped${waiting}`;
   const others = serving.filter((endpoint) => endpoint.id !== primary);
   const current = others.filter((endpoint) => !endpoint.replicationStopped);
   const replicas = (current.length > 0 ? current : others).map(({ id }) => id);
   const reads = replicas.length === 0
     ? "no replica serves reads"
     : `${list(replicas)} can serve reads`;
-  return `${writes}; ${reads}.`;
+  return `${writes}; ${reads}${sharing?.removedHere ? " in this process" : ""}.`;
 }

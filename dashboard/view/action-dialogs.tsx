@@ -5,73 +5,36 @@
  */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { FailoverReport, IsolationResult, Stats } from "../../mod.ts";
+import { useEffect, useState } from "preact/hooks";
+import type { FailoverPreview } from "../../adapters/shared/api-format/operator.ts";
+import type { FailoverReport, Stats } from "../../mod.ts";
 import type { FailoverProgress } from "../feed/state.ts";
-import type { DashboardApi } from "../feed/api.ts";
-import { type FailoverPlan, planOf } from "../text/failover-plan.ts";
+import { type DashboardApi, messageOf } from "../feed/api.ts";
 import { duration } from "../text/numbers.ts";
 import { Dialog } from "./dialog.tsx";
 import { fieldOf } from "./field.ts";
-import type { PendingAction } from "./admin-controls.ts";
+import type { AdminControls, PendingAction } from "./admin-controls.ts";
 
 export interface ActionDialogProps {
   readonly action: PendingAction;
+  readonly admin: AdminControls;
   readonly stats: Stats;
   readonly failover: FailoverProgress | undefined;
   readonly api: DashboardApi;
   readonly onClose: () => void;
 }
 
-export function ActionDialog(props: ActionDialogProps): JSX.Element | null {
-  const { action, api, onClose } = props;
+export function ActionDialog(props: ActionDialogProps): JSX.Element {
+  const { action } = props;
   switch (action.kind) {
     case "add":
-      return <Add api={api} onClose={onClose} />;
+      return <Add {...props} />;
     case "failover":
       return <Failover {...props} from={action.from} to={action.to} />;
     case "isolate":
-      return (
-        <Dialog
-          title={`Isolate ${action.id}?`}
-          confirmLabel="Isolate"
-          onClose={onClose}
-          onConfirm={async () => {
-            const route = `${routeOf(action.id)}/isolate`;
-            const { reach } = await api.sendJson<IsolationResult>("POST", route);
-            return reach === "all" || props.stats.sharing === undefined
-              ? undefined
-              : `This applies only to the process that serves this page: its store does not support operator commands.`;
-          }}
-        >
-          <p>
-            {action.id === props.stats.primary
-              ? `This endpoint is the primary: writes fail until you release it. Running calls can finish.`
-              : `Running calls can finish. New calls go to other endpoints until you release this endpoint.`}
-          </p>
-        </Dialog>
-      );
+      return <Isolate {...props} id={action.id} />;
     case "remove":
-      return (
-        <Dialog
-          title={`Remove ${action.id}?`}
-          confirmLabel="Remove"
-          isDangerous
-          onClose={onClose}
-          onConfirm={async () => {
-            await api.sendJson("DELETE", routeOf(action.id));
-            return undefined;
-          }}
-        >
-          {action.id === props.stats.primary && (
-            <p>This endpoint is the primary: writes fail until there is another one.</p>
-          )}
-          <p>
-            Running calls can finish, then the endpoint's connections are closed. The database
-            server keeps running. To use it again, add it as a new endpoint.
-          </p>
-        </Dialog>
-      );
+      return <Remove {...props} id={action.id} />;
     default:
       return action satisfies never;
   }
@@ -81,20 +44,85 @@ function routeOf(id: string): string {
   return `endpoints/${encodeURIComponent(id)}`;
 }
 
-function Failover(props: ActionDialogProps & { from: string; to: string }): JSX.Element | null {
+function Isolate(
+  { id, admin, stats, api, onClose }: ActionDialogProps & { id: string },
+): JSX.Element {
+  return (
+    <Dialog
+      title={`Isolate ${id}?`}
+      confirmLabel="Isolate"
+      onClose={onClose}
+      onConfirm={() => api.sendJson("POST", `${routeOf(id)}/isolate`).then(() => undefined)}
+    >
+      <p>
+        {id === stats.primary
+          ? "This endpoint is the primary: writes are stopped until you release it. Running calls can finish."
+          : "Running calls can finish. New calls go to other endpoints until you release this endpoint."}
+      </p>
+      <p>
+        {admin.isolationReach === "all"
+          ? "This applies to all processes that share the store."
+          : "This applies to this process only, because it has no store that passes commands on."}
+      </p>
+    </Dialog>
+  );
+}
+
+function Remove(
+  { id, admin, stats, api, onClose }: ActionDialogProps & { id: string },
+): JSX.Element {
+  const isOutdated = stats.endpoints.some((one) => one.id === id && one.role === "outdated");
+  return (
+    <Dialog
+      title={`Remove ${id}?`}
+      confirmLabel="Remove"
+      isDangerous
+      onClose={onClose}
+      onConfirm={() => api.sendJson("DELETE", routeOf(id)).then(() => undefined)}
+    >
+      {id === stats.primary && (
+        <p>This endpoint is the primary: writes are stopped until there is another one.</p>
+      )}
+      <p>
+        <strong>This applies to this process only, until it restarts.</strong> To remove {id}{" "}
+        for good, take it out of your configuration.
+        {admin.isolationReach === "all" && " To stop the calls of all processes now, isolate it."}
+      </p>
+      <p>
+        Running calls can finish, then the endpoint's connections are closed. The database server is
+        not stopped.
+        {isOutdated && " If it runs as a primary, other clients can still write to it."}
+      </p>
+    </Dialog>
+  );
+}
+
+function Failover(props: ActionDialogProps & { from: string; to: string }): JSX.Element {
   const { stats, failover, api, onClose, from, to } = props;
-  // Keeps showing the confirmed plan while the request runs, even if the old primary's health changes.
-  const [confirmedPlan, setConfirmedPlan] = useState<FailoverPlan>();
-  const find = (id: string) => stats.endpoints.find((endpoint) => endpoint.id === id);
-  const [old, next] = [find(from), find(to)];
-  if (old === undefined || next === undefined) return null;
-  const plan = confirmedPlan ?? planOf(old, next);
-  const { steps, risk, isForced } = plan;
+  const [preview, setPreview] = useState<FailoverPreview>();
+  const [isRunning, setIsRunning] = useState(false);
+  // The plan follows the state of the two servers, until it is confirmed.
+  const states = stats.endpoints.filter(({ id }) => id === from || id === to)
+    .map(({ health, circuit, role }) => [health, circuit, role]).join();
+  useEffect(() => {
+    if (isRunning) return;
+    const replaced = new AbortController();
+    void api.sendJson<FailoverPreview>("GET", `failover?${new URLSearchParams({ from, to })}`)
+      .catch((error: unknown) => ({
+        obstacle: messageOf(error),
+        steps: [],
+        risks: [],
+        isLossless: false,
+      }))
+      .then((next) => replaced.signal.aborted || setPreview(next));
+    return () => replaced.abort();
+  }, [states, isRunning]);
+  const label = preview?.isLossless ? "Switch over" : "Fail over";
   return (
     <Dialog
       title={`Promote ${to} to primary?`}
-      confirmLabel={isForced ? "Fail over" : "Switch over"}
-      isDangerous={isForced}
+      confirmLabel={preview && preview.obstacle === undefined ? label : undefined}
+      isDangerous={!preview?.isLossless}
       onClose={onClose}
       progress={
         <ol class="progress" aria-live="polite">
@@ -103,18 +131,29 @@ function Failover(props: ActionDialogProps & { from: string; to: string }): JSX.
         </ol>
       }
       onConfirm={async () => {
-        setConfirmedPlan(plan);
-        const report = await api.sendJson<FailoverReport>("POST", "failover", { from, to })
-          .finally(() => setConfirmedPlan(undefined));
-        const { pauseMs, elapsedMs } = report;
-        const paused = pauseMs === undefined ? "" : `, and writes waited ${duration(pauseMs)}`;
-        return `${to} is the primary now. The change took ${duration(elapsedMs)}${paused}.`;
+        setIsRunning(true);
+        try {
+          return reportText(await api.sendJson<FailoverReport>("POST", "failover", { from, to }));
+        } catch (error) {
+          setIsRunning(false);
+          throw error;
+        }
       }}
     >
-      <ol class="plan">{steps.map((step) => <li key={step}>{step}</li>)}</ol>
-      <p class="risk">{risk}</p>
+      {preview === undefined && <p class="none">Checking {from} and {to} …</p>}
+      {preview?.obstacle !== undefined && <p class="problem" role="alert">{preview.obstacle}</p>}
+      <ol class="plan">{preview?.steps.map((step) => <li key={step}>{step}</li>)}</ol>
+      {preview?.risks.map((risk) => <p key={risk} class="risk">{risk}</p>)}
     </Dialog>
   );
+}
+
+function reportText({ to, promoted, pauseMs, elapsedMs }: FailoverReport): string {
+  const paused = pauseMs === undefined ? "" : `, and writes waited ${duration(pauseMs)}`;
+  const result = promoted
+    ? `${to} is the primary now.`
+    : `holdfast sends the writes to ${to} now. No server was promoted.`;
+  return `${result} The change took ${duration(elapsedMs)}${paused}.`;
 }
 
 function Add({ api, onClose }: Pick<ActionDialogProps, "api" | "onClose">): JSX.Element {
@@ -129,6 +168,7 @@ function Add({ api, onClose }: Pick<ActionDialogProps, "api" | "onClose">): JSX.
         return undefined;
       }}
     >
+      <p>This applies to this process only, until it restarts.</p>
       <label>
         Name <input name="id" required autocomplete="off" spellcheck={false} />
       </label>

@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { AdminAbilities } from "../../adapters/shared/api-format/operator.ts";
+
 /** An action that the user confirms in a dialog. */
 export type PendingAction =
   | { readonly kind: "add" }
@@ -12,7 +14,7 @@ export type PendingAction =
   | { readonly kind: "failover"; readonly from: string; readonly to: string };
 
 /** The callbacks of the admin buttons. Releasing an endpoint needs no confirmation. */
-export interface AdminControls {
+export interface AdminControls extends AdminAbilities {
   readonly confirm: (action: PendingAction) => void;
   readonly release: (id: string) => void;
 }

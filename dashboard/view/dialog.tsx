@@ -7,11 +7,12 @@
 
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { messageOf } from "../feed/api.ts";
 
 export interface DialogProps {
   readonly title: string;
-  /** The label of the button that runs the action. */
-  readonly confirmLabel: string;
+  /** The label of the button that runs the action; `undefined`: it cannot run now. */
+  readonly confirmLabel: string | undefined;
   readonly isDangerous?: boolean;
   readonly children: ComponentChildren;
   /** Shown while the action runs. */
@@ -31,6 +32,10 @@ export function Dialog(props: DialogProps): JSX.Element {
   const [phase, setPhase] = useState<DialogPhase>({ at: "confirming" });
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
+  // On a phone the error may lie below the part of the dialog that is in view.
+  useEffect(() => {
+    if (phase.at === "failed") dialog.current?.scrollTo(0, dialog.current.scrollHeight);
+  }, [phase]);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -40,7 +45,7 @@ export function Dialog(props: DialogProps): JSX.Element {
       if (text === undefined) dialog.current?.close();
       else setPhase({ at: "done", text });
     } catch (error) {
-      setPhase({ at: "failed", text: error instanceof Error ? error.message : String(error) });
+      setPhase({ at: "failed", text: messageOf(error) });
     }
   };
   const isBusy = phase.at === "running";
@@ -55,7 +60,7 @@ export function Dialog(props: DialogProps): JSX.Element {
           <button type="button" onClick={() => dialog.current?.close()}>
             {phase.at === "confirming" || phase.at === "failed" ? "Cancel" : "Close"}
           </button>
-          {phase.at !== "done" && (
+          {phase.at !== "done" && confirmLabel !== undefined && (
             <button type="submit" class={isDangerous ? "danger" : "strong"} disabled={isBusy}>
               {isBusy ? "In progress …" : confirmLabel}
             </button>

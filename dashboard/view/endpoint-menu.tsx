@@ -53,9 +53,14 @@ export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX
             Promote to primary… <small>Replace {from} with {id}</small>
           </button>
         )}
-        <button type="button" onClick={closeAndRun(() => admin.confirm({ kind: "remove", id }))}>
-          Remove… <small>Drain running calls, then remove {id}</small>
-        </button>
+        {admin.canRemove && (
+          <button
+            type="button"
+            onClick={closeAndRun(() => admin.confirm({ kind: "remove", id }))}
+          >
+            Remove… <small>In this process only: drain running calls, then remove {id}</small>
+          </button>
+        )}
       </div>
     </div>
   );

@@ -9,7 +9,7 @@ import { useRef } from "preact/hooks";
 import { roleOf } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, Stats } from "../../mod.ts";
 import type { DashboardState } from "../feed/state.ts";
-import { CIRCUITS, statusOf } from "../text/status.ts";
+import { adviceFor, CIRCUITS, statusOf } from "../text/status.ts";
 import { duration, short, whole } from "../text/numbers.ts";
 import { EndpointMenu } from "./endpoint-menu.tsx";
 import { StatusIcon } from "./icons.tsx";
@@ -39,6 +39,7 @@ export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps)
   const healthyAt = useRef(at);
   if (endpoint.because.length === 0) healthyAt.current = at;
   const showsReasons = endpoint.score < POOR_SCORE || at - healthyAt.current >= REASONS_DELAY_MS;
+  const advice = adviceFor(endpoint);
   const isPrimary = endpoint.id === stats.primary;
   return (
     <li
@@ -85,6 +86,7 @@ export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps)
           {endpoint.because.map((reason) => <li key={reason}>{reason}</li>)}
         </ul>
       )}
+      {advice !== undefined && <p class="advice">{advice}</p>}
     </li>
   );
 }

@@ -17,7 +17,7 @@ export function EventLog({ entries }: { readonly entries: readonly EventLogEntry
   return (
     <section class="event-log">
       <header class="bar">
-        <h2>Events of this process</h2>
+        <h2>Events</h2>
         <label>
           <input
             type="checkbox"
@@ -27,6 +27,7 @@ export function EventLog({ entries }: { readonly entries: readonly EventLogEntry
           Show details
         </label>
       </header>
+      <p class="none">As seen by the process or isolate that answers this page.</p>
       <EntryList
         entries={entries.filter(({ isDetail }) => showsDetails || !isDetail)}
         initialRows={INITIAL_ROWS}

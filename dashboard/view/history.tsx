@@ -8,7 +8,6 @@ import type { JSX } from "preact";
 import {
   changesOf,
   type DescribedChange,
-  isBarred,
   serversOf,
 } from "../../adapters/shared/api-format/servers.ts";
 import type { EndpointStats, StateChange, Stats } from "../../mod.ts";
@@ -24,7 +23,13 @@ const TONES: Readonly<Record<StateChange["change"], Tone>> = {
   primary: "neutral",
   isolated: "manual",
   released: "ok",
+  outdated: "warning",
+  foreign: "warning",
+  rejoined: "ok",
 };
+
+/** Later ones are drawn over earlier ones. */
+const BAR_TONES: readonly Tone[] = ["warning", "down", "manual", "neutral"];
 
 const MINUTE_MS = 60_000;
 const DAY_MINUTES = 1_440;
@@ -43,9 +48,9 @@ function spanFor(changes: readonly StateChange[]): number {
 export function History({ stats, at }: { stats: Stats; at: number }): JSX.Element {
   const changes = changesOf(stats);
   const spanMs = spanFor(changes);
-  const entries = changes.map(({ endpoint, change, agoMs, text, because, getsNoCalls }) => ({
+  const entries = changes.map(({ endpoint, change, agoMs, text, because }) => ({
     at: at - agoMs,
-    tone: getsNoCalls ? "warning" : TONES[change],
+    tone: TONES[change],
     endpoint,
     text: `${text}: ${because}`,
     times: 1,
@@ -76,7 +81,7 @@ interface StripProps {
   readonly unreadMs: number;
 }
 
-/** Green, with a bar for each outage and isolation, one while the server is barred, and a mark for a promotion. Grey where nothing is known. */
+/** Green, with a bar for each outage, isolation and time as outdated or foreign, and a mark for a promotion. Grey where nothing is known. */
 function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
   const { tone, label } = statusOf(server);
   const percent = (ms: number): string => `${100 * ms / spanMs}%`;
@@ -85,8 +90,6 @@ function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
   );
   // If the oldest change ends a state, the store has dropped the beginning of that state.
   const oldest = changes.findLast(({ change }) => change !== "primary");
-  // The store does not record since when a server is barred: at least since its last change.
-  const barredMs = isBarred(server.role) ? changes[0]?.agoMs ?? spanMs : 0;
   return (
     <>
       <p class="bar">
@@ -97,9 +100,9 @@ function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
       </p>
       <div class="strip">
         {oldest && TONES[oldest.change] === "ok" && bar("unknown", spanMs, spanMs - oldest.agoMs)}
-        {barredMs > 0 && bar("warning", barredMs, barredMs)}
-        {changes.map(({ change, agoMs, lastedMs }) =>
-          TONES[change] !== "ok" && bar(TONES[change], agoMs, lastedMs)
+        {BAR_TONES.flatMap((barTone) =>
+          changes.filter(({ change }) => TONES[change] === barTone)
+            .map(({ agoMs, lastedMs }) => bar(barTone, agoMs, lastedMs))
         )}
         {unreadMs > 0 && bar("unknown", unreadMs, unreadMs)}
       </div>

@@ -7,14 +7,15 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { replacedPrimaryAdvice } from "../../src/model/replaced-primary.ts";
-import { sourceOf } from "../../adapters/shared/api-format/servers.ts";
+import type { TokenIdentity } from "../../adapters/shared/api-format/operator.ts";
+import { isOwnStateOnly, sourceOf } from "../../adapters/shared/api-format/servers.ts";
 import type { Stats } from "../../mod.ts";
 import { type Feed, type FeedConnection, openFeed } from "../feed/feed.ts";
 import { applyFrame, type DashboardState, INITIAL_STATE, renewed } from "../feed/state.ts";
-import type { DashboardApi, TokenIdentity } from "../feed/api.ts";
+import { type DashboardApi, messageOf } from "../feed/api.ts";
 import { summarise } from "../text/summary.ts";
 import { Sidebar } from "./sidebar.tsx";
-import { PageHeader } from "./header.tsx";
+import { Notices, PageHeader } from "./header.tsx";
 import { History } from "./history.tsx";
 import { Overview } from "./overview.tsx";
 import { ActionDialog } from "./action-dialogs.tsx";
@@ -47,29 +48,19 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
   const release = (id: string): void => {
     api.sendJson("POST", `endpoints/${encodeURIComponent(id)}/release`).then(
       () => setProblem(undefined),
-      (error: unknown) => setProblem(error instanceof Error ? error.message : String(error)),
+      (error: unknown) => setProblem(`Releasing ${id} failed. ${messageOf(error)}`),
     );
   };
-  const admin = caller.scopes.includes("admin") ? { confirm: setAction, release } : undefined;
+  const admin = caller.admin && { ...caller.admin, confirm: setAction, release };
+  const isLost = connection.state === "lost";
   const { stats, failover } = state;
   return (
     <>
-      <PageHeader
-        caller={caller}
-        connection={connection}
-        receivedAt={state.receivedAt}
-        onReconnect={() => feed.current?.reconnectNow()}
-        onSignOut={() => onSignOut()}
-      />
-      <main class={connection.state === "lost" ? "stale" : ""}>
-        {problem !== undefined && (
-          <p class="problem" role="alert">
-            {problem} <button type="button" onClick={() => setProblem(undefined)}>Dismiss</button>
-          </p>
-        )}
+      <PageHeader name={caller.name} connection={connection} onSignOut={() => onSignOut()} />
+      <main class={isLost ? "stale" : ""}>
         {stats === undefined ? <h1 class="summary">Loading …</h1> : (
           <>
-            <Headline state={state} stats={stats} />
+            <Headline state={state} stats={stats} isLost={isLost} />
             {stats.sharing && <History stats={stats} at={state.at} />}
             <Topology state={state} stats={stats} admin={admin} />
             <Overview state={state} stats={stats} />
@@ -80,9 +71,17 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
           </>
         )}
       </main>
-      {action && stats && (
+      <Notices
+        isLost={isLost}
+        receivedAt={state.receivedAt}
+        problem={problem}
+        onReconnect={() => feed.current?.reconnectNow()}
+        onDismiss={() => setProblem(undefined)}
+      />
+      {action && stats && admin && (
         <ActionDialog
           action={action}
+          admin={admin}
           stats={stats}
           failover={failover}
           api={api}
@@ -96,17 +95,20 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
 interface HeadlineProps {
   readonly state: DashboardState;
   readonly stats: Stats;
+  readonly isLost: boolean;
 }
 
 /** The status headline. Screen readers announce each change, so it changes only when the cluster's state does. */
-function Headline({ state: { failover }, stats }: HeadlineProps): JSX.Element {
+function Headline({ state: { failover }, stats, isLost }: HeadlineProps): JSX.Element {
   const { tone, text, impact } = summarise(stats, failover);
   const advice = stats.replacedPrimary && replacedPrimaryAdvice(stats.replacedPrimary);
   useEffect(() => {
-    document.title = `${text} · holdfast`;
-  }, [text]);
+    document.title = `${isLost ? "Connection lost" : text} · holdfast`;
+    return () => void (document.title = "holdfast");
+  }, [text, isLost]);
   return (
     <div class={`summary ${tone}`}>
+      {isLost && <p class="none">The last known state:</p>}
       <h1 aria-live="polite">
         <StatusIcon tone={tone} /> {text}
       </h1>
@@ -118,7 +120,7 @@ function Headline({ state: { failover }, stats }: HeadlineProps): JSX.Element {
           ))}
         </p>
       )}
-      <p class={stats.sharing && stats.sharing.state !== "fresh" ? "notice" : "none"}>
+      <p class={isOwnStateOnly(stats) ? "notice" : "none"}>
         {sourceOf(stats)}
       </p>
       {stats.alerts.firing.length > 0 && (

@@ -5,6 +5,7 @@
  */
 
 import type { JSX } from "preact";
+import { withoutWrapping } from "../feed/token.ts";
 import { fieldOf } from "./field.ts";
 import { Logo } from "./icons.tsx";
 
@@ -18,7 +19,8 @@ export interface SignInProps {
 export function SignIn({ problem, isBusy, onToken }: SignInProps): JSX.Element {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    onToken(fieldOf(new FormData(event.currentTarget as HTMLFormElement), "token"));
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    onToken(withoutWrapping(fieldOf(form, "token")));
   };
   return (
     <main class="sign-in">

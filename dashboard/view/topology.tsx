@@ -22,7 +22,7 @@ export function Topology({ state, stats, admin }: TopologyProps): JSX.Element {
     <section class="topology">
       <header class="bar">
         <h2>Endpoints</h2>
-        {admin && (
+        {admin?.canAdd && (
           <button type="button" onClick={() => admin.confirm({ kind: "add" })}>Add endpoint</button>
         )}
       </header>

@@ -44,13 +44,15 @@ interface Env {
   /** One or more URLs, separated by spaces: the primary, then its replicas. */
   readonly DATABASE_URLS?: string;
   readonly HOLDFAST_TOKEN?: string;
+  /** Without it nobody can isolate or promote a server from the dashboard. */
+  readonly HOLDFAST_ADMIN_TOKEN?: string;
   readonly READ_PREFERENCE?: ReadPreferenceName;
   readonly LOCATION_HINT?: string;
 }
 
 // In your own project, `wrangler types` generates this type.
 const env = bindings as unknown as Env;
-const { HOLDFAST_TOKEN: token = "" } = env;
+const { HOLDFAST_TOKEN: token = "", HOLDFAST_ADMIN_TOKEN: adminToken = "" } = env;
 const nearDatabase = env.LOCATION_HINT ? { locationHint: env.LOCATION_HINT } : {};
 
 const store = durableObject(env.HOLDFAST, {
@@ -94,16 +96,16 @@ async function stats(): Promise<Response> {
 
 let dashboardApp: Hono | undefined;
 
-/**
- * The dashboard and its API routes. The token grants read-only access, because an action on an endpoint would affect
- * only one isolate.
- */
+/** The dashboard and its API routes. The application's token can only view it. */
 function dashboard(): Hono {
   dashboardApp ??= new Hono().route(
     "/db",
     holdfastApp(db, {
-      authorize: async (request) =>
-        await isAuthorized(request, token) ? { name: "operator", scopes: ["stats"] } : undefined,
+      async authorize(request) {
+        if (await isAuthorized(request, token)) return { name: "viewer", scopes: ["stats"] };
+        const isAdmin = adminToken !== "" && await isAuthorized(request, adminToken);
+        return isAdmin ? { name: "operator", scopes: ["admin"] } : undefined;
+      },
     }),
   );
   return dashboardApp;

@@ -27,13 +27,14 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /** Starts the servers. They are named as `connect` names a list of URLs, so that holdfast's warnings match. */
-  static async start(replicas: number): Promise<LocalCluster> {
+  static async start(replicas: number, grants: readonly string[] = []): Promise<LocalCluster> {
     const missing = whyNoCluster();
     if (missing !== undefined) throw new Error(missing);
     const cluster = await startCluster({
       names: Array.from({ length: replicas + 1 }, (_, index) => `db${index + 1}`),
       user: "app",
       database: "app",
+      grants,
       // With `trust`, every user of this machine could log in as the superuser.
       auth: "scram-sha-256",
       password: randomBytes(12).toString("hex"),
@@ -44,6 +45,15 @@ export class LocalCluster implements AsyncDisposable {
   /** The URLs of the application's role, with the first primary's at the start. */
   get urls(): string[] {
     return this.#cluster.nodes.map((node) => node.url());
+  }
+
+  /** Takes notice of a replica that was promoted by other means, such as the dashboard. */
+  async findPromotion(): Promise<void> {
+    for (const replica of this.#upstreams.keys()) {
+      if (stateOf(replica) !== "running" || await replica.isStandby()) continue;
+      this.#upstreams.delete(replica);
+      this.#primary = replica;
+    }
   }
 
   /** The server with this name, or the first with this role. */

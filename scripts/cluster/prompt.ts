@@ -17,7 +17,7 @@ const HELP = `Type a command. A server is db1, db2 and so on, or "primary" or "r
   thaw <server>      let a frozen server continue
   restart <server>   shut it down if it runs, and start it
   promote [server]   make a replica the primary, after a kill or a freeze
-  rejoin [server]    make the old primary a replica, from a new copy of the primary
+  rejoin [server]    make a server a replica, from a new copy of the primary (default: the old one)
   sql <statement>    run it on the primary
   status             show the servers
   quit               stop the servers and delete their data; so does Ctrl-C`;
@@ -77,6 +77,7 @@ export async function takeCommands(
 async function answer(cluster: LocalCluster, line: string): Promise<string> {
   const [command = ""] = line.split(/\s/, 1);
   const argument = line.slice(command.length).trim();
+  await cluster.findPromotion();
   if (command === "" || command === "status") return statusOf(cluster);
   if (command === "help") return HELP;
   if (command === "sql") {

@@ -68,8 +68,7 @@ function rowOf(client: ClientState, used: EndpointState, now: number): EndpointS
 }
 
 function endpointStats(client: ClientState, endpoint: EndpointState, now: number): EndpointStats {
-  const { member, vitals } = endpoint;
-  const { endpoint: declared, load } = member;
+  const { endpoint: declared, load } = endpoint.member;
   const { settings } = client;
   const status = statusOf(client, endpoint, now);
   const address = declared.host?.name ?? addressOf(endpoint.connector);
@@ -89,8 +88,6 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     latencyMs: load.latencyMs,
     ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },
-    connectionsUsed: vitals.connectionsUsed,
-    connectionsMax: vitals.connectionsMax,
     pool: endpoint.pool.stats(),
   };
 }

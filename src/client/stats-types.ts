@@ -41,8 +41,10 @@ export interface EndpointStats {
   readonly health: HealthState;
   /** The error code, such as `28P01` or `53300`, while logins are refused and no connection is open. */
   readonly loginError?: string;
-  /** Present while a replica lacks changes and applies none. */
+  /** Present while a replica lacks changes of the primary and applies none, also if it has not followed a failover. */
   readonly replicationStopped?: boolean;
+  /** Why an `outdated` or `foreign` server gets no calls, and how to repair it. Absent until it has answered a check. */
+  readonly advice?: string;
   /** It is one of several running primaries between which nothing decides. The one that gets no reads has the role `unknown`. */
   readonly disputed?: boolean;
   /** Its timeline, while it is `disputed`. */
@@ -86,11 +88,14 @@ export interface EndpointStats {
    * ten times the usual at most, so a single statement that waits for a lock changes little.
    */
   readonly slowness: number;
-  /** The replication lag when last measured; `undefined`: not known, down, or a primary. */
+  /**
+   * The replication lag behind the primary. `undefined`: the server is a primary, is `outdated` or `foreign`, does not
+   * answer, or was not measured in the last three intervals of the health checks (30 s at least).
+   */
   readonly lagMs: number | undefined;
-  /** The server's open connections when last measured, including those of other clients. */
+  /** The server's open connections, including those of other clients; `undefined` unless measured as recently as a lag. */
   readonly connectionsUsed: number | undefined;
-  /** The server's connection limit when last measured. */
+  /** The server's connection limit; `undefined` with `connectionsUsed`. */
   readonly connectionsMax: number | undefined;
   /** The statistics of the endpoint's connection pool. */
   readonly pool: PoolStats;

@@ -7,13 +7,13 @@
 import { type Bound, cancelAll, type CancelSet, wait, withTimeout } from "../async/wait.ts";
 import { FailoverError, HoldfastError } from "../errors.ts";
 import { declaredId } from "../model/endpoint.ts";
-import { Failure } from "../model/failure.ts";
+import { Failure, messageOf } from "../model/failure.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { generationOf } from "../model/topology.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import type { Connection } from "../ports/connector.ts";
 import { callHook } from "./hooks.ts";
-import { adoptNewPrimary, emitFailover, POLL_MS } from "./run-failover.ts";
+import { adoptNewPrimary, emitFailed, POLL_MS, unreachable } from "./run-failover.ts";
 import type { FailoverPlan, FailoverTerms, PlanResult } from "./run-failover.ts";
 import type { FailoverEndpoint, FailoverScope } from "./state.ts";
 import { requestCheck } from "../health/probes/requests.ts";
@@ -51,7 +51,7 @@ export function promotionPlan(
     } catch (error) {
       // The old primary came back: the replicas asked in this outage do not matter in the next one.
       if (wasDown && from.health.state === "alive") from.askedToPromote = [];
-      emitFailover(client, from.id, to.id, { phase: "failed", promoted: false });
+      emitFailed(client, from.id, to.id, messageOf(error));
       throw error;
     } finally {
       client.cancels.delete(cut);
@@ -83,6 +83,10 @@ export function promotionPlan(
       refuseIf(whyNotYet?.());
       if (thrown instanceof HoldfastError) throw thrown;
       scope.keep(requestCheck(scope, to));
+      const isAsked = from.askedToPromote.includes(to.id);
+      if (thrown instanceof Failure && thrown.origin === "network" && !isAsked) {
+        throw failed(unreachable(to.id, thrown));
+      }
       const message = thrown instanceof Failure ? thrown.message : String(thrown);
       throw failed(`Endpoint "${to.id}" could not be promoted: ${message}`);
     } finally {

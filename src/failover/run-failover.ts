@@ -9,6 +9,7 @@ import { FailoverError } from "../errors.ts";
 import { reportRecovered } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { FailoverEventRecord } from "../model/event.ts";
+import type { Failure } from "../model/failure.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { FailoverReport } from "./failover-report.ts";
@@ -106,6 +107,11 @@ export function adoptNewPrimary(
   if (!report) return;
   updateTopology(client, { type: "reported", id: to.id, report });
   reportRecovered(client, to);
+}
+
+/** Why a server that the network does not reach is not promoted, and what to do. */
+export function unreachable(id: string, { message }: Failure): string {
+  return `Endpoint "${id}" does not answer (${message}): start it, or choose another replica`;
 }
 
 export function emitFailover(

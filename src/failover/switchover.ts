@@ -31,6 +31,7 @@ import {
   FAILOVER_TIMEOUT_MS,
   type FailoverTerms,
   runFailover,
+  unreachable,
 } from "./run-failover.ts";
 import { requestCheck } from "../health/probes/requests.ts";
 
@@ -92,11 +93,12 @@ async function changeCluster(change: Change): Promise<ChangeReport> {
       mayChoose(change);
     // The choice needs no rights, only pointing the replicas at a newer timeline does.
     if (isChoice && (isUnable || !isNewer(to, from))) return await switchRoles(change, true);
-    if (isUnable && failure) {
-      throw new FailoverError(
-        `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
-        { endpoint: to.id },
-      );
+    // A server that is only slow to answer gets further rounds.
+    if (failure && (isUnable || !sessions.of(to.id)?.silent)) {
+      const because = isUnable
+        ? `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}`
+        : unreachable(to.id, failure);
+      throw new FailoverError(`${because}. Roles are unchanged`, { endpoint: to.id });
     }
     // The person confirms a server that is a primary already, even if no replica follows it.
     if (isPromoted) client.failoverMemory.confirmedPrimary = to.id;
@@ -155,7 +157,8 @@ async function isSolePrimaryOfCluster({ scope, from, to, isFailback }: Change): 
   return canBeChosen(to.member) && (isAway || to.member.role === "foreign");
 }
 
-function canRunClusterPlan(
+/** Whether the servers can be fenced and repointed. Otherwise `to` is at most promoted. */
+export function canRunClusterPlan(
   client: FailoverClient,
   from: FailoverEndpoint,
   to: FailoverEndpoint,

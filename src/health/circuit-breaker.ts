@@ -8,6 +8,7 @@
  * @module
  */
 
+import { BECAUSE_DOWN } from "../model/endpoint.ts";
 import { hasStopped } from "./rules/replication-lag.ts";
 import { at, type Circuit, type CircuitEvent, stepCircuit } from "./rules/circuit-breaker.ts";
 import { score, type ScoreInput } from "./rules/score.ts";
@@ -56,6 +57,10 @@ export function moveCircuit(
   updatePanic(client);
   if (endpoint.circuit.phase === "open" || endpoint.circuit.phase === "isolated") {
     endpoint.ramp = undefined;
+  }
+  // An isolated circuit takes no notice of an outage.
+  if (event.type === "release" && endpoint.health.state === "down") {
+    return countAgainstCircuit(client, endpoint, { type: "down" }, BECAUSE_DOWN);
   }
   // A new primary has no peer that could take its load, so it gets no slow start.
   if (endpoint.circuit.phase === "closed" && event.type !== "recovered") {

@@ -6,6 +6,7 @@
  */
 
 import { BECAUSE_DOWN } from "../model/endpoint.ts";
+import { isBarred } from "../model/role-event.ts";
 import { because as deductions } from "./rules/score.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";
@@ -58,8 +59,9 @@ export function noteLoginRetry(endpoint: HealthEndpoint): void {
   endpoint.health = { ...endpoint.health, failures: 0 };
 }
 
-/** Emits an event if the set of warnings changed. */
+/** Emits an event if the set of warnings changed. A barred server's lag is not that behind the primary, and ends none. */
 export function emitWarnings(client: HealthClient, endpoint: HealthEndpoint): void {
+  if (isBarred(endpoint.member.role)) return;
   const input = scoreInput(endpoint, client.runtime.clock.now());
   const { maxLagMs = Infinity } = client.settings.readPreference;
   const isLate = (input.lagMs ?? -Infinity) > maxLagMs;

@@ -63,8 +63,19 @@ export interface LagFigure extends Omit<LagReport, "agoMs"> {
 
 /** A change of a server's state, as the store has recorded it. */
 export interface StateChange {
-  /** `back` ends `down`, and `released` ends `isolated`. `primary`: the server became the primary. */
-  readonly change: "down" | "back" | "primary" | "isolated" | "released";
+  /**
+   * `back` ends `down`, and `released` ends `isolated`. `primary`: the server became the primary. Beside these,
+   * `rejoined` ends `outdated` and `foreign`, the roles that get no calls.
+   */
+  readonly change:
+    | "down"
+    | "back"
+    | "primary"
+    | "isolated"
+    | "released"
+    | "outdated"
+    | "foreign"
+    | "rejoined";
   /** The time since the change. An outage begins with its first failure. */
   readonly agoMs: number;
   /** The reason, in a few words. */
@@ -226,6 +237,8 @@ export interface EndpointSnapshot {
   readonly lag?: LagReport;
   /** The last changes of its state, the latest first. */
   readonly changes?: readonly StateChange[];
+  /** The same for the times in which it was outdated or foreign. */
+  readonly roleChanges?: readonly StateChange[];
   /** An operator removed the endpoint: it gets no new calls. */
   readonly removed?: boolean;
 }

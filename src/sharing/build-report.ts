@@ -125,9 +125,9 @@ function confirmedRoleOf(
   now: number,
 ): Pick<EndpointReport, "role"> {
   const { role, generation, confirmedAt } = member;
-  // Only the primary's report shows whether a replica follows it.
-  const isJudged = !mayBeOutdated ||
-    topology.members.some((one) => one.role === "primary" && one.said !== undefined);
+  // Only the primary's report shows whether a replica follows it. To presume that refutes no other process.
+  const isJudged = !mayBeOutdated || (!isInDoubt(topology, member) &&
+    topology.members.some((one) => one.role === "primary" && one.said !== undefined));
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && !member.claim));
   if (!knowsRole) return {};

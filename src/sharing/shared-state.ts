@@ -6,6 +6,7 @@
  * @module
  */
 
+import type { EndpointSnapshot } from "../model/shared-state.ts";
 import {
   CIRCUIT_DEFAULTS,
   type CircuitOptions,
@@ -63,6 +64,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     askedAgainUntil: undefined,
     cached: undefined,
     untranslated: undefined,
+    removedHere: new Set(),
     syncingSince: undefined,
     coldFor: undefined,
     lastRoleCommand: undefined,
@@ -94,6 +96,18 @@ export function createEndpointSharedState(): EndpointSharedState {
 /** Whether the last snapshot is recent enough to act on. */
 export function isFresh({ cached }: SharedState, now: number): boolean {
   return cached !== undefined && now - cached.takenAt <= validMs(cached.nextSyncMs);
+}
+
+/** A server that other processes use has answered one of them in this time: two checks of an idle client. */
+const IN_USE_MS = 120_000;
+
+/** What the last snapshot says of the endpoints that this process has removed, and others still use. */
+export function usedOnlyByOthers(
+  { removedHere, untranslated }: SharedState,
+): readonly EndpointSnapshot[] {
+  if (!untranslated || untranslated.fleet < 2) return [];
+  return untranslated.endpoints
+    .filter(({ id, answeredAgoMs = Infinity }) => removedHere.has(id) && answeredAgoMs < IN_USE_MS);
 }
 
 /** What the last snapshot says of an endpoint. */

@@ -5,7 +5,7 @@
  */
 
 import type { StateChange } from "../model/shared-state.ts";
-import { isFresh } from "./shared-state.ts";
+import { isFresh, usedOnlyByOthers } from "./shared-state.ts";
 import type { SharedState } from "./state.ts";
 
 /** The statistics of the shared state and of the syncs with the store. */
@@ -30,6 +30,8 @@ export interface SharingStats {
    * too many are already excluded.
    */
   readonly held: readonly string[];
+  /** The ids of the endpoints that this process has removed, and other processes still use. Absent: there is none. */
+  readonly removedHere?: readonly string[];
   /** The last changes of state that the store has recorded, the latest first. Absent: there is none. */
   readonly changes?: readonly (StateChange & { readonly endpoint: string })[];
   /** Syncs with the store since the start. */
@@ -47,8 +49,11 @@ export interface SharingStats {
 export function sharingStats(sharedState: SharedState, now: number): SharingStats {
   const { cached, store, counts } = sharedState;
   const { endpoints = [], version = 0, fleet = 0, takenAt = now } = cached ?? {};
-  const changes = endpoints.flatMap(({ id, changes: own = [] }) =>
-    own.map((one) => ({
+  const ofOthers = usedOnlyByOthers(sharedState);
+  const changes = [...endpoints, ...ofOthers].flatMap((
+    { id, changes: own = [], roleChanges = [] },
+  ) =>
+    [...roleChanges, ...own].map((one) => ({
       ...one,
       endpoint: id,
       agoMs: Math.round(one.agoMs + now - takenAt),
@@ -64,6 +69,7 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
       id
     ),
     held: endpoints.filter(({ held }) => held).map(({ id }) => id),
+    ...(ofOthers.length > 0 && { removedHere: ofOthers.map(({ id }) => id) }),
     ...(changes.length > 0 && { changes }),
     ...counts,
     claims: counts.granted,

@@ -89,6 +89,8 @@ export interface SharedState {
   cached: CachedSnapshot | undefined;
   /** The last snapshot, under the ids that the store gave it (`server-identity.ts`). */
   untranslated: Snapshot | undefined;
+  /** The ids of the endpoints that this process has removed, and not added again. */
+  readonly removedHere: Set<string>;
   /** When the next sync is due; `-Infinity`: with the first call. */
   dueAt: number;
   /**

@@ -67,6 +67,10 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     hurry();
   });
   client.bus.on("role", hurry);
+  client.bus.on("endpoint", ({ endpoint: id, change }) => {
+    if (change === "removed") sharedState.removedHere.add(id);
+    else sharedState.removedHere.delete(id);
+  });
   client.bus.on("health", ({ endpoint: id, from }) => {
     const endpoint = client.endpoints.get(id);
     if (!endpoint || from !== "alive") return;

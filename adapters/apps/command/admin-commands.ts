@@ -5,6 +5,7 @@
  */
 
 import type { EndpointStats, FailoverReport, IsolationResult } from "../../../mod.ts";
+import type { FailoverPreview } from "../../shared/api-format/operator.ts";
 import type { Subcommand } from "./args.ts";
 import type { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT, type ExitCode, usageError } from "./exit-code.ts";
@@ -25,7 +26,10 @@ export async function isolateOrRelease(
   const body = await response.json() as IsolationResult & { readonly endpoint: EndpointStats };
   if (json) print(JSON.stringify(body));
   else if (name === "release") {
-    print(`${escapeControls(id)} is released: it can receive calls again`);
+    const state = body.endpoint.health === "down"
+      ? ", but it does not answer"
+      : ": it can receive calls again";
+    print(`${escapeControls(id)} is released${state}`);
   } else print(`${escapeControls(id)} is isolated: it receives no calls until it is released`);
   if (body.reach === "process") {
     printDiagnostic(
@@ -55,9 +59,13 @@ export async function failOver(
   if (from === to) {
     throw new CommandError(EXIT.failure, `${escapeControls(to)} is already the primary`);
   }
-  const plan = planOf(findEndpoint(stats, from), findEndpoint(stats, to));
+  for (const id of [from, to]) requireEndpoint(stats, id);
   if (!isConfirmed) {
-    printDiagnostic(plan);
+    const preview = await api.request(`/failover?${new URLSearchParams({ from, to })}`);
+    const { obstacle, steps, risks } = await preview.json() as FailoverPreview; // the route guarantees this type
+    if (obstacle !== undefined) throw new CommandError(EXIT.failure, escapeControls(obstacle));
+    const lines = [...steps.map((step, index) => `${index + 1}. ${step}`), ...risks];
+    printDiagnostic(lines.map(escapeControls).join("\n"));
     if (!(await promptYesNo("Continue?"))) {
       printDiagnostic("Failover cancelled");
       return EXIT.failure;
@@ -84,32 +92,13 @@ function primaryOf({ primary, endpoints }: StatsResponse): string {
   throw usageError("The previous primary is unknown: pass --from");
 }
 
-function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
-  const found = endpoints.find((endpoint) => endpoint.id === id);
-  if (found !== undefined) return found;
+function requireEndpoint({ endpoints }: StatsResponse, id: string): void {
+  if (endpoints.some((endpoint) => endpoint.id === id)) return;
   const known = endpoints.map((endpoint) => escapeControls(endpoint.id)).join(", ");
   throw new CommandError(
     EXIT.failure,
     `There is no endpoint "${escapeControls(id)}". Endpoints: ${known}`,
   );
-}
-
-/** Describes the switchover or failover, and its risk of data loss, for the confirmation prompt. */
-export function planOf(from: EndpointStats, to: EndpointStats): string {
-  const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
-  const areRivals = from.health === "alive" && (to.disputed || from.role === "outdated");
-  if (areRivals || to.role === "outdated" || to.role === "foreign") {
-    return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;
-  }
-  if (from.health === "alive" && from.role === "primary") {
-    return `${old} is up, so this is a switchover. ${old} stops accepting writes, then ${next} catches up and becomes the ` +
-      "primary. Writes wait meanwhile, and none is lost.";
-  }
-  const behind = to.lagMs === undefined
-    ? ""
-    : ` When last measured, ${next} was ${milliseconds(to.lagMs)} behind.`;
-  return `${old} is unavailable, so this is a failover. ${next} becomes the primary, and unreplicated writes on ${old} ` +
-    `are lost.${behind}`;
 }
 
 function reportOf({ to, promoted, elapsedMs, pauseMs }: FailoverReport): string {
@@ -126,7 +115,7 @@ function rivalOf(
   if (primary !== to) return undefined;
   if (disputed !== undefined) return disputed.find((id) => id !== to);
   if (!alerts.firing.includes("secondPrimary")) return undefined;
-  return endpoints.find(({ role, health, lagMs }) =>
-    role === "outdated" && health !== "down" && lagMs === undefined
+  return endpoints.find(({ role, health, replicationStopped }) =>
+    role === "outdated" && health !== "down" && !replicationStopped
   )?.id;
 }

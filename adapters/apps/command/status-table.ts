@@ -9,6 +9,7 @@ import { replacedPrimaryAdvice } from "../../../src/model/replaced-primary.ts";
 import {
   changesOf,
   disputedServers,
+  isOwnStateOnly,
   roleOf,
   serversOf,
   sourceOf,
@@ -39,27 +40,30 @@ export function statusText(
   terminal: Terminal,
   maxChanges: number = Infinity,
 ): string {
-  const { endpoints, sharing } = stats;
+  const { endpoints } = stats;
   const hosts = serversOf(stats).filter((one) => !endpoints.includes(one));
   const changes = changeRows(stats).slice(0, maxChanges);
-  const isUnread = sharing !== undefined && sharing.state !== "fresh";
   return [
     summaryOf(stats, terminal),
     ...replacedPrimaryLines(stats).map((line) =>
       colourise(escapeControls(line), "yellow", terminal)
     ),
-    colourise(escapeControls(sourceOf(stats)), isUnread ? "yellow" : "dim", terminal),
+    colourise(escapeControls(sourceOf(stats)), isOwnStateOnly(stats) ? "yellow" : "dim", terminal),
     ...alertLines(stats).map((line) => colourise(escapeControls(line), "red", terminal)),
     "",
     serverTable([...endpoints, ...hosts], terminal),
     colourise("Calls, latency and pool are of the process that answered.", "dim", terminal),
+    ...serversOf(stats).flatMap(({ id, advice }) =>
+      advice === undefined
+        ? []
+        : ["", colourise(escapeControls(`${id}: ${advice}.`), "yellow", terminal)]
+    ),
     ...changes.length > 0
       ? ["", table([CHANGE_HEADINGS.map(headingOf), ...changes], terminal)]
       : [],
   ].join("\n");
 }
 
-/** The HTTP API of an earlier release sends no messages. */
 function alertLines(
   { alerts: { firing }, alertMessages: messages }: StatsResponse,
 ): readonly string[] {
@@ -115,9 +119,9 @@ function writeProblem(stats: StatsResponse): string | undefined {
     } each claim to be the primary (holdfast failover <id> chooses one)`;
   }
   const found = endpoints.find(({ id }) => id === primary);
-  if (found === undefined) return "no primary";
+  if (found === undefined) return "no primary: writes are stopped";
   const isServing = found.health !== "down" && found.circuit === "closed" && !replacedPrimary;
-  return isServing ? undefined : `primary ${primary} is unavailable`;
+  return isServing ? undefined : `primary ${primary} is unavailable: writes are stopped`;
 }
 
 function summaryOf(stats: StatsResponse, terminal: Terminal): string {
@@ -160,9 +164,9 @@ function rowOf(endpoint: EndpointStats): readonly TableCell[] {
   ];
 }
 
-function lagOf({ role, lagMs }: EndpointStats): string {
-  if (lagMs !== undefined) return milliseconds(lagMs);
-  return role === "replica" ? "unknown" : "-";
+function lagOf(endpoint: EndpointStats): string {
+  if (endpoint.lagMs !== undefined) return milliseconds(endpoint.lagMs);
+  return roleOf(endpoint) === "primary" ? "-" : "unknown";
 }
 
 /** The label in the STATE column. If several labels apply, the most important wins. */

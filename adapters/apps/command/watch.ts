@@ -40,7 +40,7 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
   process.once("SIGINT", () => stop.abort());
   process.once("SIGTERM", () => stop.abort());
   const isScreen = !json && isTerminal();
-  let show = isScreen ? screenPrinter(api.url) : linePrinter(json);
+  const show = isScreen ? screenPrinter(api.url) : linePrinter(json);
   const query = isScreen ? "stats=1000&renews=true" : "stats=60000";
   let lastEventId = "";
   let failures = 0;
@@ -56,12 +56,8 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
         failures = 0;
         show(frame);
       }
-      if (isScreen && Date.now() - openedAt > BACKOFF.maxMs) {
-        // A Worker has ended the stream. The next one may come from another isolate, with other events.
-        show = screenPrinter(api.url);
-        lastEventId = "";
-        continue;
-      }
+      // A Worker ends each stream after a while.
+      if (isScreen && Date.now() - openedAt > BACKOFF.maxMs) continue;
     } catch (error) {
       if (stop.signal.aborted) break;
       if (isFirst || (error instanceof CommandError && error.exitCode === EXIT.failure)) {

@@ -5,7 +5,7 @@
  */
 
 import type { Context } from "hono";
-import { checkHealth } from "../../../src/check-health.ts";
+import { checkHealth, checkNow } from "../../../src/check-health.ts";
 import type { Holdfast, Stats } from "../../../mod.ts";
 import { contextOf } from "./session-of.ts";
 
@@ -16,5 +16,15 @@ export async function freshStats(
   question: "statistics" | "stream" = "statistics",
 ): Promise<Stats> {
   await checkHealth(db, question, (work) => contextOf(c).ctx?.waitUntil(work));
+  return db.stats();
+}
+
+/** Checks these endpoints now, and reads the statistics. */
+export async function checkedStats(
+  db: Holdfast,
+  c: Context,
+  ids: readonly string[],
+): Promise<Stats> {
+  await checkNow(db, ids, (work) => contextOf(c).ctx?.waitUntil(work));
   return db.stats();
 }

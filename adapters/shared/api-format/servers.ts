@@ -38,46 +38,45 @@ export function disputedServers(stats: Stats): readonly string[] {
 
 export interface DescribedChange extends StateChange {
   readonly endpoint: string;
-  /** How long the server was down or isolated; 0 for other changes. */
+  /** How long the state lasted that the change began; 0 for other changes. */
   readonly lastedMs: number;
   /** Follows the server's name, such as "was down for 45 s". */
   readonly text: string;
-  /** The server came back, but is outdated or foreign. */
-  readonly getsNoCalls?: boolean;
 }
 
-const PHRASES = {
+type Change = StateChange["change"];
+
+const PHRASES: Partial<Record<Change, string>> = {
   back: "came back",
   primary: "became the primary",
   released: "was released",
-} as const;
+  rejoined: "rejoined",
+};
+
+/** A server has two states at a time. Within each, its next change ends the one before. */
+const STATES: readonly (readonly Change[])[] = [
+  ["down", "back", "isolated", "released"],
+  ["outdated", "foreign", "rejoined"],
+];
 
 /**
- * The changes, the latest first. The store records an outage only after some seconds, and not at all if other processes
- * reach the server. Meanwhile "came back" must not be the last line about a server that is shown as down.
+ * The changes, the latest first. A recorded one is described by the record alone, so that it reads the same later.
+ *
+ * The store records an outage only after some seconds, and not at all if other processes reach the server. Meanwhile
+ * "came back" must not be the last line about a server that is shown as down.
  */
 export function changesOf(stats: Stats): readonly DescribedChange[] {
-  const recorded = recordedChanges(stats)
+  const recorded = (stats.sharing?.changes ?? [])
     .map((one) => ({
       ...one,
       endpoint: serverName(declaredId(one.endpoint), hostNameOf(one.endpoint)),
-    }));
-  const returned = serversOf(stats).flatMap((server) => {
-    const last = recorded.find(({ endpoint, change }) =>
-      endpoint === server.id && change !== "primary"
-    );
-    return last?.change === "back" ? { server, last } : [];
-  });
-  const downAgain = returned.filter(({ server }) => server.health === "down");
-  return [
-    ...downAgain.map(({ server }) => ({ ...UNRECORDED_OUTAGE, endpoint: server.id })),
-    ...recorded.map((one) => {
-      const role = returned.find(({ last }) => last === one)?.server.role;
-      return role && isBarred(role)
-        ? { ...one, text: `came back, but is ${role}`, getsNoCalls: true }
-        : one;
-    }),
-  ];
+    }))
+    .map(describeChange);
+  const downAgain = serversOf(stats).filter(({ id, health }) =>
+    health === "down" &&
+    recorded.find((one) => isOfState(one, { endpoint: id, change: "down" }))?.change === "back"
+  );
+  return [...downAgain.map(({ id }) => ({ ...UNRECORDED_OUTAGE, endpoint: id })), ...recorded];
 }
 
 const UNRECORDED_OUTAGE = {
@@ -88,30 +87,44 @@ const UNRECORDED_OUTAGE = {
   because: "the store has not recorded that",
 } as const;
 
-/** A server's next state ends an outage or an isolation. */
-function recordedChanges({ sharing }: Stats): readonly DescribedChange[] {
-  return (sharing?.changes ?? []).map((one, index, all) => {
-    const { endpoint, change, agoMs } = one;
-    if (change !== "down" && change !== "isolated") {
-      return { ...one, lastedMs: 0, text: PHRASES[change] };
-    }
-    const end = all.slice(0, index)
-      .findLast((later) => later.endpoint === endpoint && later.change !== "primary");
-    const lastedMs = agoMs - (end?.agoMs ?? 0);
-    return {
-      ...one,
-      lastedMs,
-      text: `${end ? "was" : "has been"} ${change} for ${elapsed(lastedMs)}`,
-    };
-  });
+type ServerChange = StateChange & { readonly endpoint: string };
+
+function describeChange(
+  one: ServerChange,
+  index: number,
+  all: readonly ServerChange[],
+): DescribedChange {
+  const phrase = PHRASES[one.change];
+  if (phrase !== undefined) return { ...one, lastedMs: 0, text: phrase };
+  const end = all.slice(0, index).findLast((later) => isOfState(later, one));
+  const lastedMs = one.agoMs - (end?.agoMs ?? 0);
+  const time = lastedMs < 500 ? "a moment" : elapsed(lastedMs);
+  const text = `${end ? "was" : "has been"} ${one.change} for ${time}`;
+  return { ...one, lastedMs, text };
+}
+
+/** Whether two changes are of the same server and state. */
+function isOfState(one: ServerChange, other: Pick<ServerChange, "endpoint" | "change">): boolean {
+  return one.endpoint === other.endpoint &&
+    STATES.some((words) => words.includes(one.change) && words.includes(other.change));
 }
 
 /** Whose state the statistics show, and its age. */
 export function sourceOf({ sharing }: Stats): string {
   if (!sharing) return "State of this process only: no store is configured.";
-  const { state, store, ageMs } = sharing;
+  const { state, store, ageMs, removedHere } = sharing;
   const age = ageMs === undefined ? "" : `, last read ${elapsed(ageMs)} ago`;
-  return state === "fresh"
-    ? `State of all processes, from the store (${store}${age}).`
-    : `State of this process only: the store could not be read (${store}${age}).`;
+  if (state !== "fresh") {
+    return `State of this process only: the store could not be read (${store}${age}).`;
+  }
+  return removedHere
+    ? `State of this process only: other processes still use ${
+      removedHere.join(", ")
+    }, which this one has removed (${store}${age}).`
+    : `State of all processes, from the store (${store}${age}).`;
+}
+
+/** Whether the store has more than the statistics show. */
+export function isOwnStateOnly({ sharing }: Stats): boolean {
+  return sharing !== undefined && (sharing.state !== "fresh" || sharing.removedHere !== undefined);
 }

@@ -21,7 +21,7 @@ function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot
   // An answer may have ended a run of failures since, and calls would then not wait for the next restart.
   const { failures: _failures, ...known } = endpoint;
   const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = known;
-  const { decision, answeredAgoMs, calledAgoMs, aloneForMs } = endpoint;
+  const { decision, answeredAgoMs, calledAgoMs, aloneForMs, roleChanges } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {
     ...rest,
@@ -38,6 +38,7 @@ function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot
     ...(role && { role: aged(role, byMs) }),
     ...(lag && { lag: aged(lag, byMs) }),
     ...(changes && { changes: changes.map((one) => aged(one, byMs)) }),
+    ...(roleChanges && { roleChanges: roleChanges.map((one) => aged(one, byMs)) }),
   };
 }
 

@@ -104,13 +104,13 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
   endpointMetric(
     "gauge",
     "holdfast_endpoint_lag_seconds",
-    "Replication lag when last measured",
+    "Replication lag behind the primary; absent unless measured lately",
     (endpoint) => seconds(endpoint.lagMs),
   ),
   endpointMetric(
     "gauge",
     "holdfast_endpoint_server_connections",
-    "Connections of all clients on the server, when last measured",
+    "Connections of all clients on the server; absent unless measured lately",
     (endpoint) => endpoint.connectionsUsed,
   ),
   endpointMetric(

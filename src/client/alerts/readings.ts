@@ -18,6 +18,7 @@ import {
   namesServers,
 } from "../../observability/rules/alerts.ts";
 import { countsAsPrimary, countsAsReplica, RECOVERY_MS } from "../../sharing/shared-alerts.ts";
+import { usedOnlyByOthers } from "../../sharing/shared-state.ts";
 import {
   explainDispute,
   secondPrimaries,
@@ -40,6 +41,22 @@ export const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
   "retryBudget",
 ];
 
+/** One server can make these metrics alarming. */
+const OF_ANY_SERVER: readonly (AlertMetricName | undefined)[] = [
+  "secondPrimaries",
+  "stoppedReplicas",
+  "highestLagMs",
+];
+
+/** Whether the alert may be about a server that this process has removed. Only those that still use it can end it. */
+export function isForOthersToEnd(
+  { sharedState }: ClientState,
+  of: AlertMetricName | undefined,
+): boolean {
+  return sharedState !== undefined && OF_ANY_SERVER.includes(of) &&
+    usedOnlyByOthers(sharedState).length > 0;
+}
+
 export function readMetrics(client: ClientState, stats: Stats): AlertMetrics {
   // A new client may know that only from the store, while its own check has no answer yet.
   const isPrimaryDown = stats.endpoints.some(({ id, health }) =>
@@ -61,6 +78,7 @@ export function evidenceFor(
   const all = [...client.endpoints.values()];
   if (of === "replicaDown") return Number(all.some((one) => isDownReplica(client, one)));
   const value = metrics[of];
+  if (!value && isForOthersToEnd(client, of)) return undefined;
   // Only a client that knew the history before sees it change.
   if (value === 0 && of === "historyChanges") return undefined;
   if (value === 0 && of === "secondPrimaries" && all.some(mayBeSecondPrimary)) return undefined;

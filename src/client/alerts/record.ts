@@ -12,7 +12,14 @@ import { type AlertRule, changeFor, isBeyond } from "../../observability/rules/a
 import { claimFinding, claimIfDue, lastClaim, STATISTICS } from "../../sharing/alert-claims.ts";
 import { RECOVERY_MS, sharedFiring, STALE_MS } from "../../sharing/shared-alerts.ts";
 import { isFresh, isStoreWell, isStrong } from "../../sharing/shared-state.ts";
-import { alarmingMs, detailsOf, evidenceFor, OF_ONE_PROCESS, readMetrics } from "./readings.ts";
+import {
+  alarmingMs,
+  detailsOf,
+  evidenceFor,
+  isForOthersToEnd,
+  OF_ONE_PROCESS,
+  readMetrics,
+} from "./readings.ts";
 import type { ClientState, EndpointState } from "../client-state.ts";
 import { UNCONFIRMED_MS } from "./firing.ts";
 import { readStats } from "../statistics.ts";
@@ -45,6 +52,7 @@ export function recordAlerts(
     const { name, of } = rule;
     if (OF_ONE_PROCESS.includes(of) || of === "replicaDown" || outages.includes(name)) continue;
     const fires = own.includes(name);
+    if (!fires && isForOthersToEnd(client, of)) continue;
     const hasChanged = fires !== firedBefore.includes(name);
     const change = changeFor(rule, fires, metrics[of] ?? 0);
     if (fires && isBeyond(rule, metrics[of] ?? NaN)) {
@@ -128,5 +136,5 @@ function keepsUp(
   { member: { role, load }, shared: { downSince }, applyDelayMs = 0 }: EndpointState,
 ): boolean {
   return role === "primary" || downSince !== undefined ||
-    (load.lagMs ?? Infinity) < STOPPED_AFTER_MS + applyDelayMs;
+    (role !== "outdated" && (load.lagMs ?? Infinity) < STOPPED_AFTER_MS + applyDelayMs);
 }

@@ -17,7 +17,7 @@ import {
   sharedFiring,
 } from "../../sharing/shared-alerts.ts";
 import type { SharedState } from "../../sharing/state.ts";
-import { alarmingMs, OF_ONE_PROCESS } from "./readings.ts";
+import { alarmingMs, isForOthersToEnd, OF_ONE_PROCESS } from "./readings.ts";
 import { claimDatedAlerts } from "./record.ts";
 import { inSinkContext } from "./state.ts";
 import type { ClientState, Hooks } from "../client-state.ts";
@@ -30,6 +30,7 @@ export function raise(
 ): void {
   const { claims, inhibited, sinks } = client.alerting;
   const name = nameOf(change);
+  if (change.phase === "resolved" && isForOthersToEnd(client, of)) return;
   emit(client, change);
   if (!claims || OF_ONE_PROCESS.includes(of)) return deliver(client, change);
   const isRecorded = sharedFiring(client).some((one) => nameOf(one) === name);

@@ -33,6 +33,8 @@ export interface ScoreInput {
   readonly hasStopped?: boolean;
   /** The role for which it gets no calls, however well it runs. */
   readonly barredAs?: "outdated" | "foreign" | undefined;
+  /** It is one of several primaries, and writes are refused. */
+  readonly isDisputed?: boolean;
 }
 
 const ALL = 100;
@@ -82,6 +84,10 @@ const LOSSES: readonly Loss[] = [
   {
     takes: ({ barredAs }) => barredAs === undefined ? 0 : ALL,
     says: ({ barredAs }) => `is ${barredAs}, and gets no calls`,
+  },
+  {
+    takes: ({ isDisputed }) => isDisputed ? ALL : 0,
+    says: () => "is one of several primaries, and gets no writes",
   },
   {
     takes: ({ refusal }) => refusal === undefined ? 0 : ALL,

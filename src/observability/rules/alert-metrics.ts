@@ -26,7 +26,7 @@ export interface AlertMetrics {
    * milliseconds; absent: none has.
    */
   readonly avgResponseMs?: number;
-  /** Mean score of the endpoints, 0 to 100, without an outdated or foreign one that runs; absent: there is none. */
+  /** Mean score of the endpoints, 0 to 100, without an outdated, foreign or disputed one that runs; absent: there is none. */
   readonly avgScore?: number;
   /** The worst of those scores, 0 to 100; absent: there is none. */
   readonly lowestScore?: number;
@@ -138,10 +138,9 @@ export function alertMetricsOf(
   const answering = available.filter((e) => e.p50Ms > 0);
   const calls = sum(endpoints.map((e) => e.window.calls));
   const lags = endpoints.map((e) => e.lagMs).filter((lagMs) => lagMs !== undefined);
-  // A barred server has the score 0, and alerts of its own.
-  const scores = endpoints.filter((e) => !isBarred(e.role) || e.health === "down").map((e) =>
-    e.score
-  );
+  // A barred or disputed server has the score 0, and alerts of its own.
+  const scores = endpoints.filter((e) => !(isBarred(e.role) || e.disputed) || e.health === "down")
+    .map((e) => e.score);
   const availablePrimaries = available.filter((e) => e.role === "primary").length;
   const hasPrimary = endpoints.some((e) => e.role === "primary" || e.role === "outdated");
   return {

@@ -6,12 +6,18 @@
  */
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
-import { isBar, isForPrimary } from "../../model/decision.ts";
+import { type BarReason, isBar, isForPrimary } from "../../model/decision.ts";
 import type { EndpointReport } from "../../model/shared-state.ts";
 import type { ClusterEvent } from "./event.ts";
 import { findDown } from "./evidence.ts";
 import { digest } from "../../model/digest.ts";
-import { type Cluster, MAX_CHANGES, type SharedEndpoint, type StoredChange } from "./state.ts";
+import {
+  AT_ONCE_MS,
+  type Cluster,
+  MAX_CHANGES,
+  type SharedEndpoint,
+  type StoredChange,
+} from "./state.ts";
 
 /**
  * Two failures this far apart, without an answer to any process in between, are an outage. By default every process
@@ -20,6 +26,22 @@ import { type Cluster, MAX_CHANGES, type SharedEndpoint, type StoredChange } fro
 const OUTAGE_MS = 15_000;
 
 const BY_OPERATOR = "by an operator";
+
+const BY_BAR: Readonly<Record<BarReason, string>> = {
+  replaced: "another server became the primary",
+  abandoned: "another server became the primary",
+  copy: "it was promoted beside the primary",
+  foreign: "it is of another cluster or database",
+};
+
+/**
+ * A time without calls is stored in the words of an outage or an isolation, under a key of its own. Every reader of the
+ * format keeps such a record, and none takes it for an outage.
+ */
+const ROLE_CHANGES: Partial<Record<StoredChange["change"], StoredChange["change"]>> = {
+  down: "outdated",
+  isolated: "foreign",
+};
 
 interface Step {
   readonly before: Cluster;
@@ -37,6 +59,16 @@ export function changesOf({ changes = [] }: Cluster, id: string): readonly Store
   return changes.filter((one) => one.key === key);
 }
 
+/** When the endpoint became outdated or foreign, and rejoined; the latest first. */
+export function roleChangesOf(cluster: Cluster, id: string): readonly StoredChange[] {
+  return changesOf(cluster, roleId(id))
+    .map((one) => ({ ...one, change: ROLE_CHANGES[one.change] ?? "rejoined" }));
+}
+
+function roleId(id: string): string {
+  return `role of ${id}`;
+}
+
 /** Among the changes of one endpoint, the outage or isolation that has not ended. */
 export function openChange<T extends Pick<StoredChange, "change">>(
   changes: readonly T[],
@@ -50,10 +82,15 @@ export function recordChanges(after: Cluster, step: Step): Cluster {
   let cluster = after;
   for (const endpoint of after.endpoints) {
     const was = step.before.endpoints.find(({ id }) => id === endpoint.id) ?? endpoint;
-    const found = [changeOf(endpoint, was, after, step), promotionOf(endpoint, was, after, step)];
-    for (const [change, because, at = step.now] of found.filter((one) => one !== undefined)) {
-      const key = digest(endpoint.id);
-      cluster = withChange(cluster, { key, change, at: Math.floor(at), because });
+    const found = [
+      [endpoint.id, changeOf(endpoint, was, after, step)],
+      [endpoint.id, promotionOf(endpoint, was, after, step)],
+      [roleId(endpoint.id), roleChangeOf(endpoint, after, step)],
+    ] as const;
+    for (const [id, one] of found) {
+      if (!one) continue;
+      const [change, because, at = step.now] = one;
+      cluster = withChange(cluster, { key: digest(id), change, at: Math.floor(at), because });
     }
   }
   return cluster;
@@ -122,6 +159,59 @@ function failsAgain(
   return now - (told?.silentForMs ?? Infinity) - (suspicion?.since ?? now) >= OUTAGE_MS;
 }
 
+/** The beginning or the end of a time in which the server gets no calls because of its role. */
+function roleChangeOf(
+  endpoint: SharedEndpoint,
+  cluster: Cluster,
+  step: Step,
+): NewChange | undefined {
+  const { id, decision, outdatedAt, role } = endpoint;
+  const changes = changesOf(cluster, roleId(id));
+  const [primary] = cluster.endpoints.flatMap((one) => one.decision ?? []).filter((one) =>
+    !isBar(one)
+  )
+    .toSorted((one, other) => other.number - one.number);
+  if (openChange(changes)) {
+    const because = whyRejoined(endpoint, primary?.generation, step);
+    return because === undefined ? undefined : ["back", because];
+  }
+  const endedAt = changes[0]?.at ?? -Infinity;
+  // A bar outlasts the return of its server as a replica.
+  if (
+    isBar(decision) &&
+    decision.at > Math.max(endedAt, role?.role === "replica" ? role.at : -Infinity)
+  ) {
+    return [
+      decision.reason === "foreign" ? "isolated" : "down",
+      BY_BAR[decision.reason],
+      decision.at,
+    ];
+  }
+  if (outdatedAt === undefined || outdatedAt <= endedAt || isForPrimary(decision)) return undefined;
+  // For a moment after a failover, processes that have not heard of it still report the replica as well.
+  const isSinceFailover = primary && primary.reason !== "found" && role &&
+    primary.at > Math.max(endedAt, role.at - AT_ONCE_MS);
+  return ["down", "not following the primary", isSinceFailover ? primary.at : outdatedAt];
+}
+
+/** Only a process that knows the present primary can tell that a replica follows it. */
+function whyRejoined(
+  endpoint: SharedEndpoint,
+  generation: number | undefined,
+  step: Step,
+): string | undefined {
+  if (isForPrimary(endpoint.decision)) return "it is the primary";
+  const reported = reportOn(endpoint, step)?.role?.role;
+  if (!reported || endpoint.outdatedAt !== undefined || step.event.type !== "report") {
+    return undefined;
+  }
+  if (generation === undefined) return "its role is right again";
+  const knowsPrimary = step.event.report.endpoints.some(({ role }) =>
+    role?.role === "primary" && role.generation === generation
+  );
+  return reported === "replica" && knowsPrimary ? "it follows the primary" : undefined;
+}
+
 /** The first primary that the store hears of is no change. */
 function promotionOf(
   { id, role, decision }: SharedEndpoint,
@@ -155,9 +245,8 @@ function whyReinstated(decision: SharedEndpoint["decision"]): string {
 function withChange(cluster: Cluster, change: StoredChange): Cluster {
   const all = [change, ...cluster.changes ?? []];
   if (all.length <= MAX_CHANGES) return { ...cluster, changes: all };
-  const open = cluster.endpoints.map(({ id }) =>
-    openChange(changesOf({ ...cluster, changes: all }, id))
-  );
+  const open = cluster.endpoints.flatMap(({ id }) => [id, roleId(id)])
+    .map((id) => openChange(changesOf({ ...cluster, changes: all }, id)));
   const dropped = all.findLast((one) => !open.includes(one));
   if (!dropped) return cluster;
   return { ...cluster, changes: all.filter((one) => one !== dropped) };

@@ -50,6 +50,7 @@ export interface CachedEndpoint {
   readonly removed: boolean;
   /** Their ages are those at `takenAt`. */
   readonly changes?: EndpointSnapshot["changes"];
+  readonly roleChanges?: EndpointSnapshot["roleChanges"];
 }
 
 /** What the store says of the whole. */

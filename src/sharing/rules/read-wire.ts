@@ -73,7 +73,7 @@ export const readDigest: (value: unknown) => string | undefined = matching(/^\w{
 const readPhase = matching<SentAlert["phase"]>(/^(firing|resolved)$/);
 
 const CHANGE: Schema<StateChange> = {
-  change: [matching(/^(down|back|primary|isolated|released)$/), REQUIRED],
+  change: [matching(/^(down|back|primary|isolated|released|outdated|foreign|rejoined)$/), REQUIRED],
   agoMs: [readAmount, 0],
   because: [toReason, ""],
 };
@@ -214,6 +214,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   lag: LAG,
   removed: readFlag,
   changes: listOf<StateChange>(CHANGE, MAX_CHANGES),
+  roleChanges: listOf<StateChange>(CHANGE, MAX_CHANGES),
 };
 
 /** A store's answer. */

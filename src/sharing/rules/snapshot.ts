@@ -5,7 +5,7 @@
  * @module
  */
 
-import { changesOf } from "./changes.ts";
+import { changesOf, roleChangesOf } from "./changes.ts";
 import {
   type EndpointSnapshot,
   SHARED_STATE_FORMAT,
@@ -15,7 +15,7 @@ import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { size, spreadMs } from "./fleet.ts";
 import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
-import type { Cluster, SharedEndpoint } from "./state.ts";
+import type { Cluster, SharedEndpoint, StoredChange } from "./state.ts";
 import { sentFailures } from "./failure-record.ts";
 
 /** The answer at `now`. `probes`: the store probes the endpoints itself. */
@@ -69,9 +69,6 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
   const { decision, answeredAt, calledAt, aloneSince, baseline, follows } = endpoint;
   const running = trialOf(circuit, now);
   const trial = running ?? suspicion?.trial;
-  const changes = changesOf(cluster, id).map(({ change, because, at }) =>
-    withAge({ change, because, at }, now)
-  );
   return {
     id,
     phase: running ? "halfOpen" : circuit.phase,
@@ -100,6 +97,17 @@ function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): Endpo
     ...(role && { role: withAge(role, now) }),
     ...(lag && { lag: withAge(lag, now) }),
     ...(removed === true ? { removed } : {}),
-    ...(changes[0] && { changes }),
+    ...historyOf(cluster, id, now),
   };
+}
+
+function historyOf(
+  cluster: Cluster,
+  id: string,
+  now: number,
+): Pick<EndpointSnapshot, "changes" | "roleChanges"> {
+  const aged = ({ change, because, at }: StoredChange) => withAge({ change, because, at }, now);
+  const changes = changesOf(cluster, id).map(aged);
+  const roleChanges = roleChangesOf(cluster, id).map(aged);
+  return { ...(changes[0] && { changes }), ...(roleChanges[0] && { roleChanges }) };
 }

@@ -25,6 +25,9 @@ const DIVERGED_AFTER_MS = 5_000;
  */
 export const REJOIN_EXPECTED_MS = 2_000;
 
+/** A report counts for a decision that follows within this time, such as that of a first round of checks (our choice). */
+const REPORT_VALID_MS = 2_000;
+
 /** The reported status of an endpoint, and since when it holds. */
 export interface RejoinStatus {
   readonly state: ReturnState;
@@ -119,13 +122,15 @@ function statusOf(
   if (before?.about === about || (isLate && hasDiverged(context, now))) {
     return { state: "diverged", because: explainDiverged(timeline, epoch), about };
   }
-  const advice = receivedPosition === undefined
-    ? ""
-    : ". If that lasts, see its primary_conninfo and its log";
   return {
     state: "following",
-    because: `It is a replica, of timeline ${timeline} yet; the primary's is ${epoch}${advice}`,
+    because: `${lacksPrimaryWrites(timeline, epoch)}. ` +
+      "If that lasts, point its primary_conninfo at the primary, and see its log",
   };
+}
+
+function lacksPrimaryWrites(timeline: number, epoch: number): string {
+  return `It is a replica of timeline ${timeline}, and lacks the writes of the primary, whose timeline is ${epoch}`;
 }
 
 /**
@@ -145,20 +150,30 @@ function hasDiverged({ topology, member, report }: ReportContext, now: number): 
 /**
  * The other servers that accept writes as primaries while the primary in use answers. An endpoint
  * on the primary's own timeline may be a second name of that server. It counts only during a
- * dispute, or if the two timelines forked at different positions.
+ * dispute, if the two timelines forked at different positions, or if both servers ran at one time.
  */
 export function secondPrimaries(topology: Topology): readonly Member[] {
   if (topology.vacantSince !== undefined) return [];
   const leader = primaryOf(topology);
-  return topology.members.filter(({ role, said: lastReport, absence, claim, generation }) => {
+  return topology.members.filter(({ role, said: lastReport, absence, claim, generation, bar }) => {
     if (role !== "outdated" || absence || lastReport?.report.role !== "primary") {
       return false;
     }
+    // A primary is usually replaced because it has died, which this client may not have seen yet.
+    if (bar?.reason === "replaced" && lastReport.at < bar.at - REPORT_VALID_MS) return false;
     if (generation === undefined || lastReport.report.refusesWrites === true) return false;
     const [one, other] = [claim?.forkedAt, leader?.claim?.forkedAt];
     return generation !== leader?.generation || topology.disputed !== undefined ||
-      (one !== undefined && other !== undefined && one !== other);
+      (one !== undefined && other !== undefined && one !== other) ||
+      ranAtOnce(lastReport.report, leader?.said?.report);
   });
+}
+
+/** Whether each of two runs answered after the other had begun. Two runs of one server, with a restart between them, do not. */
+function ranAtOnce(one: RoleReport, other: RoleReport | undefined): boolean {
+  const isAfterStart = (of?: RoleReport, answer?: RoleReport): boolean =>
+    (answer?.reportedAt ?? NaN) > (of?.startedAt ?? NaN);
+  return one.server !== other?.server && isAfterStart(one, other) && isAfterStart(other, one);
 }
 
 /**
@@ -196,8 +211,12 @@ export function stillPrimary(topology: Topology, member: Member): string {
       transactions(more)
     } that ${other} lacks, which may be PostgreSQL's own maintenance: save what is needed of them. `
     : "";
+  // Between two servers of one timeline, pg_rewind reports success and changes nothing.
+  const repair = lead < 0
+    ? `a rewind, which discards its own rows: ${rewindAdvice(other)}`
+    : "a new base backup (pg_basebackup -R), which discards its own rows";
   return `${claim}. Nothing is sent there. ${saved}Stop it, so that no other client writes to it either, and start it as a ` +
-    `replica of ${other} only after a rewind, which discards its own rows: ${rewindAdvice(other)}`;
+    `replica of ${other} only after ${repair}`;
 }
 
 /**
@@ -244,8 +263,10 @@ function transactions(count: number): string {
 }
 
 function explainDiverged(timeline: number, epoch: number): string {
-  return `It is a replica of timeline ${timeline} and does not get to ${epoch}, the primary's. If its log says "forked ` +
-    'off", it has rows that no other server has, and serves them to every client: stop it, ' +
-    rewindAdvice("the primary") +
-    ". Without that line it does not reach the primary: see its primary_conninfo and its log";
+  return `${
+    lacksPrimaryWrites(timeline, epoch)
+  }. Point its primary_conninfo at the primary. If its log then says ` +
+    `"forked off", it has rows that no other server has, and serves them to every client: stop it, ${
+      rewindAdvice("the primary")
+    }`;
 }

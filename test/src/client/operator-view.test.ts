@@ -288,3 +288,57 @@ describe("warnings", () => {
     expect(f.lines).toEqual([]);
   });
 });
+
+describe("a figure of a health check", () => {
+  const figuresOf = (db: Holdfast) => db.stats().endpoints[1]?.lagMs;
+
+  test("is unknown once no check has renewed it", async () => {
+    const { clock, isolate } = sharedStage({ persistentIO: false });
+    const db = isolate();
+    for (let i = 0; i < 2; i++) await clock.runUntil(checkHealth(db, "statistics", () => {}));
+    expect(figuresOf(db)).toBe(0);
+    await clock.advance(31_000);
+    expect(figuresOf(db)).toBeUndefined();
+  });
+
+  test.each([10_000, 60_000])(
+    "stays known without calls, with checks every %i ms",
+    async (intervalMs) => {
+      const f = fleet(), db = f.client({ store: undefined, probe: { intervalMs } });
+      await f.use(2, db);
+      for (let second = 0; second < 600; second++) {
+        await f.clock.advance(1_000);
+        expect(figuresOf(db), `after ${second} s`).toBe(0);
+      }
+    },
+  );
+});
+
+test.each([
+  ["another process still uses it", 2, ["firing"]],
+  ["no other process does", 1, ["firing", "resolved"]],
+])(
+  "the removal of a lagging replica ends its alert unless others need it: %s",
+  async (_, count, sent) => {
+    const f = fleet();
+    const rules = [{
+      name: "lag",
+      says: "lag",
+      of: "highestLagMs",
+      when: "above",
+      threshold: 5_000,
+    }];
+    const clients = Array.from(
+      { length: count },
+      () => f.client({ alerts: { deliver: f.deliver, rules } }),
+    );
+    const [one] = clients as [Holdfast];
+    f.b.lagMs = 20_000;
+    await f.use(60, ...clients);
+    await f.clock.runUntil(one.removeEndpoint("b"));
+    await f.use(200, ...clients);
+    expect(f.sent("lag")).toEqual(sent);
+    expect(one.stats().alerts.firing).toEqual(count > 1 ? ["lag"] : []);
+    expect(one.stats().sharing?.removedHere).toEqual(count > 1 ? ["b"] : undefined);
+  },
+);

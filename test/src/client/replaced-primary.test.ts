@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkHealth } from "../../../src/check-health.ts";
-import { planOf } from "../../../adapters/apps/command/admin-commands.ts";
+import { failoverMethod } from "../../../src/operator-abilities.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type EndpointStats, type Holdfast, type Stats } from "../../../mod.ts";
@@ -54,11 +54,10 @@ test.skipIf(missing)(
 
     await b.kill();
     await db.discover();
-    for (const { replacedPrimary, endpoints } of [db.stats(), await ofNewClient()]) {
+    for (const { replacedPrimary } of [db.stats(), await ofNewClient()]) {
       expect(replacedPrimary).toEqual({ id: "a", by: "b" });
-      const [to, from] = endpoints as [EndpointStats, EndpointStats];
-      expect(planOf(from, to)).toContain("rows that only b has are lost");
     }
+    expect(await failoverMethod(db, "b", "a")).toBe("choice");
 
     await a.kill();
     expect((await ofNewClient()).replacedPrimary).toBeUndefined();

@@ -126,7 +126,7 @@ describe("where the facts do not decide", () => {
     expect(warnings).toContainEqual(expect.stringContaining(`${BOTH} each run as a primary`));
     expect(warnings.join("\n")).not.toContain('endpoint "b"');
     expect(alertMessages?.["secondPrimary"]).toContain(BOTH);
-    expect(rows.map(({ timeline, score }) => [timeline, score])).toEqual([[1, 100], [2, 100]]);
+    expect(rows.map(({ timeline, score }) => [timeline, score])).toEqual([[1, 0], [2, 0]]);
     expect((await errorOf(p, db.query(INSERT))).message).not.toContain("on endpoint");
 
     warnings.length = 0;

@@ -146,7 +146,9 @@ describe("failover() makes another endpoint the primary", () => {
     expect(error).toBeInstanceOf(FailoverError);
     expect(s.db.stats().primary).toBe("a");
     expect((await s.clock.runUntil(s.db.query(INSERT))).servedBy).toBe("a");
-    expect(told(s, "failover").at(-1)).toBe("a b failed false");
+    expect(told(s, "failover").at(-1)).toMatch(
+      /^a b failed false .*"b" does not answer.*: start it/,
+    );
   });
 
   test("failover() times out if the target hangs", async () => {

@@ -116,8 +116,18 @@ describe("wrangler.toml", () => {
         const heard = await readUntil(events, /event: stats\n[^]*event: stats\n/);
         expect(heard).toContain('"id":"db1"');
 
+        const [, adminToken = ""] = /admin token: +\S+#token=(\w+)/.exec(dev.said) ?? [];
         dev.type("kill primary");
-        dev.type("promote db3");
+        await expect.poll(() => dev.said, { timeout: 30_000 }).toMatch(/db1 +down/);
+        const promoted = await fetch(`${url}/db/failover`, {
+          method: "POST",
+          headers: { authorization: `Bearer ${adminToken}`, connection: "close" },
+          body: JSON.stringify({ from: "db1", to: "db3" }),
+        });
+        expect(await promoted.json()).toMatchObject({ promoted: true });
+        dev.type("status");
+        await expect.poll(() => dev.said, { timeout: 30_000 }).toContain("db3  running  primary");
+        dev.type("rejoin db2");
         await expect.poll(() => dev.said, { timeout: 30_000 }).toContain(
           "db2  running  replica of db3",
         );

@@ -53,17 +53,14 @@ export class EventHub {
 
   /** Returns the buffered events after `id`, oldest first. */
   after(id: number): readonly BufferedEvent[] {
-    if (id === this.#lastId) return NONE;
-    // Ids start at the time of a process's first event, so an id above `#lastId` comes from a process that started
-    // later. Return all events then, because the ids of this process could take hours to catch up.
-    const from = id > this.#lastId ? 0 : id;
-    return [...newer(this.#frequent, from), ...newer(this.#rare, from)]
+    if (id >= this.#lastId) return NONE;
+    return [...newer(this.#frequent, id), ...newer(this.#rare, id)]
       .sort((a, b) => a.id - b.id);
   }
 
   #append(type: string, data: BufferedEvent["data"]): void {
-    // The first id is the current time, so that ids keep increasing across restarts.
-    this.#lastId = this.#lastId === 0 ? data.at : this.#lastId + 1;
+    // An id is the event's time in microseconds, so a subscriber can go on from it in another process or isolate.
+    this.#lastId = Math.max(this.#lastId + 1, data.at * 1_000);
     const buffer = FREQUENT.has(type) ? this.#frequent : this.#rare;
     buffer.push({ id: this.#lastId, type, data });
     if (buffer.length > BUFFER_SIZE) buffer.shift();

@@ -6,10 +6,11 @@
  */
 
 import { z } from "@hono/zod-openapi";
-import type { EndpointOptions, EndpointStats, Holdfast } from "../../../../mod.ts";
+import type { EndpointOptions, EndpointStats, Holdfast, Stats } from "../../../../mod.ts";
 import { withAudit } from "../access/audit.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import type { AdminAction } from "../events/audit.ts";
+import { checkedStats } from "../fresh-health.ts";
 import { Refusal } from "../refusal.ts";
 import { exact } from "../schemas/exact.ts";
 import type { RouteResponse } from "../route-definition.ts";
@@ -68,6 +69,7 @@ export function addEndpoints(app: RouteApp, api: HttpApi): void {
     path: "/endpoints",
     scope: "admin",
     summary: "Add an endpoint",
+    description: "Applies to this process only, until it ends.",
     body: newEndpointSchema,
     response: { ...response, status: 201 },
     refusals: [409, 501],
@@ -99,7 +101,8 @@ export function addEndpoints(app: RouteApp, api: HttpApi): void {
     path: "/endpoints/{id}",
     scope: "admin",
     summary: "Remove an endpoint",
-    description: "The endpoint gets no new calls; running calls may finish.",
+    description:
+      "Applies to this process only, until it ends. The endpoint gets no new calls; running calls may finish.",
     params: idSchema,
     response: { ...response, description: "The endpoint's state before it was removed" },
     refusals: [404, 409],
@@ -137,6 +140,8 @@ function addAction(
     const target = c.req.param("id") ?? "";
     const done = await withAudit(api, { caller, action, target }, async () => {
       requireEndpoint(db, target);
+      // It may have died while it got no calls.
+      if (action === "release") await checkedStats(db, c, [target]);
       const { reach } = await db.command({ type: action, endpoint: target });
       return { endpoint: requireEndpoint(db, target), reach };
     });
@@ -150,7 +155,12 @@ function hasEndpoint(db: Holdfast, id: string): boolean {
 
 /** Returns an endpoint's statistics. Throws a `Refusal` (404) if the id is unknown. */
 export function requireEndpoint(db: Holdfast, id: string): EndpointStats {
-  const endpoint = db.stats().endpoints.find((each) => each.id === id);
+  return endpointIn(db.stats(), id);
+}
+
+/** As `requireEndpoint`, in statistics that were read before. */
+export function endpointIn({ endpoints }: Stats, id: string): EndpointStats {
+  const endpoint = endpoints.find((each) => each.id === id);
   if (endpoint !== undefined) return endpoint;
   throw new Refusal("NOT_FOUND", `There is no endpoint "${id}"`);
 }

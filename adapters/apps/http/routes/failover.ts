@@ -7,9 +7,12 @@
 import { z } from "@hono/zod-openapi";
 import type { FailoverReport } from "../../../../mod.ts";
 import { withAudit } from "../access/audit.ts";
+import { previewFailover } from "../failover-preview.ts";
+import { checkedStats } from "../fresh-health.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { exact } from "../schemas/exact.ts";
-import { serve } from "../serve.ts";
+import { checked, serve } from "../serve.ts";
+import { endpointIn } from "./endpoints.ts";
 
 /** The body of `POST /failover`. */
 export interface FailoverBody {
@@ -39,17 +42,48 @@ const reportSchema: z.ZodType<FailoverReport> = z.looseObject({
 }) as z.ZodType<unknown> as z.ZodType<FailoverReport>; // the schema omits optional fields
 const response = { description: "The result of the failover", schema: reportSchema };
 
-/** Adds `POST /failover` and `POST /failback`. */
+const previewQuerySchema = z.object({ from: z.string().min(1), to: z.string().min(1) });
+const previewSchema = z.object({
+  obstacle: z.string().optional(),
+  steps: z.array(z.string()),
+  risks: z.array(z.string()),
+  isLossless: z.boolean(),
+}).openapi("FailoverPreview", {
+  example: {
+    obstacle: "b is isolated. Release it first.",
+    steps: [],
+    risks: [],
+    isLossless: false,
+  },
+});
+
+/** Adds `GET /failover`, `POST /failover` and `POST /failback`. */
 export function addFailover(app: RouteApp, api: HttpApi): void {
   const { db } = api;
+  serve(app, api, {
+    method: "get",
+    path: "/failover",
+    scope: "admin",
+    summary: "What a failover would do",
+    description: "Checks both servers, and changes nothing.",
+    query: previewQuerySchema,
+    response: {
+      description: "The steps and the risks, or what to do first",
+      schema: previewSchema,
+    },
+    refusals: [400, 404],
+  }, async ({ c }) => {
+    const { from, to } = checked(previewQuerySchema, c.req.query());
+    const stats = await checkedStats(db, c, [from, to]);
+    return c.json(await previewFailover(db, stats, endpointIn(stats, from), endpointIn(stats, to)));
+  });
   serve<FailoverBody>(app, api, {
     method: "post",
     path: "/failover",
     scope: "admin",
     summary: "Make another endpoint the primary",
     description:
-      "If the primary is alive, this is a switchover: writes wait for a moment. If it is dead, writes that no replica " +
-      "had received are lost, unless replication is synchronous.",
+      "Writes may be lost, depending on the primary's state and on the connections. `GET /failover` says which.",
     body: failoverSchema,
     response,
     refusals: [409],

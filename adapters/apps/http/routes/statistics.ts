@@ -7,6 +7,8 @@
 import { freshStats } from "../fresh-health.ts";
 import { z } from "@hono/zod-openapi";
 import { PROMETHEUS_TYPE, prometheusText } from "../../../telemetry/prometheus/mod.ts";
+import { broadcastsCommands, keepsEndpoints } from "../../../../src/operator-abilities.ts";
+import type { AdminAbilities, TokenIdentity } from "../../../shared/api-format/operator.ts";
 import { SCOPES } from "../access/scope.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { endpointStatsSchema, statsSchema } from "../schemas/stats.ts";
@@ -52,11 +54,34 @@ export function addStatistics(app: RouteApp, api: HttpApi): void {
     method: "get",
     path: "/whoami",
     scope: "token",
-    summary: "The token's name and scopes",
+    summary: "The token's name and scopes, and what admin routes can do here",
     response: {
       description: "The caller",
-      schema: z.object({ name: z.string(), scopes: z.array(z.enum(SCOPES)) }),
+      schema: z.object({
+        name: z.string(),
+        scopes: z.array(z.enum(SCOPES)),
+        admin: z.object({
+          canAdd: z.boolean(),
+          canRemove: z.boolean(),
+          isolationReach: z.enum(["all", "process"]),
+        }).optional(),
+      }),
       example: { name: "dashboard", scopes: ["stats"] },
     },
-  }, ({ c, caller: { name, scopes } }) => c.json({ name, scopes }));
+  }, ({ c, caller: { name, scopes } }) => {
+    const body: TokenIdentity = {
+      name,
+      scopes,
+      ...scopes.includes("admin") && { admin: adminAbilities(api) },
+    };
+    return c.json(body);
+  });
+}
+
+function adminAbilities({ db, options }: HttpApi): AdminAbilities {
+  return {
+    canAdd: keepsEndpoints(db) && options.connect !== undefined,
+    canRemove: keepsEndpoints(db),
+    isolationReach: broadcastsCommands(db) ? "all" : "process",
+  };
 }

@@ -30,6 +30,7 @@ export const endpointStatsSchema: z.ZodType = z.looseObject({
   inFlight: z.int(),
   latencyMs: z.number(),
   lagMs: z.number().optional(),
+  advice: z.string().optional(),
 }).openapi("EndpointStats", { example: ENDPOINT });
 
 /** The freshness and the age of the shared state. */
@@ -57,7 +58,10 @@ export const statsSchema: z.ZodType = z.looseObject({
     .optional(),
   alertMessages: z.record(z.string(), z.string()).optional(),
   epoch: z.number(),
-  sharing: sharingSchema.extend({ changes: z.array(changeSchema).optional() }).optional(),
+  sharing: sharingSchema.extend({
+    changes: z.array(changeSchema).optional(),
+    removedHere: z.array(z.string()).optional(),
+  }).optional(),
 }).openapi("Stats", {
   example: {
     at: 1_798_761_600_000,

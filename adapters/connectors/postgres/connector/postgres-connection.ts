@@ -5,6 +5,7 @@
  * @module
  */
 
+import { withMissingPrivileges } from "../../../shared/postgres/admin/privileges.ts";
 import type { Socket } from "node:net";
 import type { Role } from "../../../../src/model/endpoint.ts";
 import { Failure } from "../../../../src/model/failure.ts";
@@ -353,7 +354,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   async promote(): Promise<void> {
     // `false` returns without waiting, because the server's wait polls only every 100 ms. Callers poll `inspect`.
-    await this.runQuery("select pg_promote(false)", false);
+    await this.runQuery("select pg_promote(false)", false).catch((error: unknown) => {
+      throw withMissingPrivileges(error, "execute on function pg_promote");
+    });
   }
 
   /** Ends the connection with a failure from the connector, such as a connect timeout. */

@@ -17,16 +17,21 @@ export const PARAMETERS = [
   "default_transaction_read_only",
 ] as const;
 
-const GRANTS = `a superuser, or grant it pg_monitor, execute on ${FUNCTIONS.join(" and ")}, and ` +
+const GRANTS = `pg_monitor, execute on ${FUNCTIONS.join(" and ")}, and ` +
   `(PostgreSQL 15) alter system on parameter ${PARAMETERS.slice(0, -1).join(", ")} and ${
     PARAMETERS.at(-1)
   }`;
 
+/** A replica takes no GRANT, so the role cannot be mended while the primary is down. */
+function grantAdvice(grants: string): string {
+  return `On the primary, grant the role ${grants}. ` +
+    'If the primary is down, have a superuser run "select pg_promote()" on the replica';
+}
+
 /** Adds the required privileges to the message of an `insufficient_privilege` error. */
-export function withMissingPrivileges(error: unknown): unknown {
+export function withMissingPrivileges(error: unknown, grants: string = GRANTS): unknown {
   if (!(error instanceof Failure) || error.code !== "42501") return error;
-  const message = `${error.message}. A failover must be run by ${GRANTS}`;
-  return changed(error, { origin: "server", message });
+  return changed(error, { origin: "server", message: `${error.message}. ${grantAdvice(grants)}` });
 }
 
 /**
@@ -35,7 +40,7 @@ export function withMissingPrivileges(error: unknown): unknown {
  */
 export function readPrimaryConninfo(setting: unknown): Conninfo {
   if (typeof setting === "string") return readConninfo(setting) ?? new Map();
-  const message = `This role may not read primary_conninfo. A failover must be run by ${GRANTS}`;
+  const message = `This role may not read primary_conninfo. ${grantAdvice(GRANTS)}`;
   // The server returned NULL instead of an error. The failure still gets the origin `server`, because the failover code
   // reports failures of that origin to the operator.
   throw new Failure({

@@ -4,7 +4,6 @@ import {
   readEvents,
   type ServerSentEvent,
 } from "../../../../adapters/apps/command/server-sent-events.ts";
-import { planOf } from "../../../../adapters/apps/command/admin-commands.ts";
 import { escapeControls, table } from "../../../../adapters/apps/command/text.ts";
 import type { EndpointStats } from "../../../../mod.ts";
 import { fullStats } from "../../telemetry/full-stats.ts";
@@ -62,19 +61,4 @@ test("escapeControls() escapes control characters and bidirectional marks, and k
   expect(escapeControls("a\x1b[2J\u009b31m\u202eb\r\nc\tä漢")).toBe(
     "a\\u001b[2J\\u009b31m\\u202eb\\u000d\\nc\\tä漢",
   );
-});
-
-describe("planOf()", () => {
-  test("describes a lossless switchover for a live primary, and data loss for a dead primary", async () => {
-    const { endpoints: [a, b] } = await fullStats();
-    const [primary, replica] = [a, b] as [EndpointStats, EndpointStats]; // fullStats has two
-    expect(planOf(primary, replica)).toMatch(/^a is up, so this is a switchover.* none is lost\.$/);
-    expect(planOf(primary, { ...replica, role: "unknown", disputed: true })).toContain(
-      "only a has are lost",
-    );
-    const lost = planOf({ ...primary, health: "down" }, { ...replica, lagMs: 1_500 });
-    expect(lost).toMatch(
-      /^a is unavailable, so this is a failover.*unreplicated writes on a are lost.*1\.5 s behind/,
-    );
-  });
 });

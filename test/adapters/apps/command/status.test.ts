@@ -62,12 +62,24 @@ test("status and the headline name the timelines of disputed primaries", async (
   expect(summarise(stats, undefined).impact).toMatch(/^a \(timeline 2\) and b/);
 });
 
-test("a server that came back as an outdated primary is not listed as simply back", async () => {
+test("the history of a server reads the same whatever its role is now", async () => {
   const stats = await statsWithChanges();
   const endpoints = stats.endpoints.map((one) =>
     one.id === "a" ? { ...one, role: "outdated" as const } : one
   );
-  expect(statusText({ ...stats, endpoints }, PIPE)).toContain("a came back, but is outdated");
+  const historyOf = (text: string) => text.slice(text.indexOf("TIME"));
+  expect(historyOf(statusText({ ...stats, endpoints }, PIPE)))
+    .toBe(historyOf(statusText(stats, PIPE)));
+});
+
+test("a time as outdated and an outage each end with their own change", async () => {
+  const stats = await statsWithChanges();
+  const changes = (["rejoined", "back", "outdated", "down"] as const)
+    .map((change, i) => ({ endpoint: "a", change, agoMs: i * i * 10_000, because: "" }));
+  const text = statusText({ ...stats, sharing: { ...stats.sharing, changes } }, PIPE);
+  expect(text).toMatch(
+    /a rejoined[^]*a came back[^]*a was outdated for 40 s[^]*a was down for 80 s/,
+  );
 });
 
 test("shows addresses in a column, or below a table that they would cut off", async () => {
@@ -133,6 +145,6 @@ test("a primary that a replaced one waits for is unavailable, also while it is o
   expect(statusText(stats, PIPE)).toMatch(/^primary a is unavailable/);
   expect(summarise(stats, undefined)).toMatchObject({
     text: "The primary, a, is unavailable",
-    impact: expect.stringMatching(/^Writes fail/),
+    impact: expect.stringMatching(/^Writes are stopped/),
   });
 });

@@ -108,7 +108,7 @@ describe("the HTTP API", () => {
     });
     expect(await runAction(one, "release")).toMatchObject({ endpoint: { circuit: "closed" } });
     expect((await store.command({ type: "release", endpoint: "b" })).endpoints)
-      .toMatchObject([{ id: "b", phase: "closed" }]);
+      .toContainEqual(expect.objectContaining({ id: "b", phase: "closed" }));
   });
 
   test("an event stream ends when its token expires", async () => {

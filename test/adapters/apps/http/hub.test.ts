@@ -45,3 +45,11 @@ test("after(id) returns only newer events, in order", () => {
   emit(RETRY);
   expect(hub.after(last).map(({ type }) => type)).toEqual(["retry", "circuit", "retry"]);
 });
+
+test("a subscriber goes on from the id of another process, without older events", () => {
+  const { hub, emit } = hubOf();
+  emit(OPENED);
+  const idIn = (ms: number): number => (Date.now() + ms) * 1_000;
+  expect(hub.after(idIn(-60_000))).toHaveLength(1);
+  expect(hub.after(idIn(60_000))).toEqual([]);
+});

@@ -80,3 +80,46 @@ test("a reader that knows only endpoints keeps the changes when it writes", () =
   expect(cluster.changes).toHaveLength(1);
   expect(decodeCluster(rewritten)).toEqual(cluster);
 });
+
+/** `a` was the primary, and `b` is since the minute 2. `c` has not followed. */
+function afterFailover(): Stage {
+  const stage = new Stage();
+  const decide = (id: string, generation: number, reason: "found" | "promoted") => {
+    const role = { role: "primary" as const, generation, agoMs: 0 };
+    const decision = { reason, system: "1", generation, agoMs: 0 };
+    const after = Math.max(0, ...stage.cluster.endpoints.map((one) => one.decision?.number ?? 0));
+    stage.report("x", { [id]: { ...up, role, decision } }, { proposal: { after, assignment: 0 } });
+  };
+  decide("a", 1, "found");
+  stage.at(119_000).report("x", { c: as("replica") }).at(120_000);
+  decide("b", 2, "promoted");
+  return stage.at(125_000).report("x", { c: { ...up, outdatedAgoMs: 0 } });
+}
+
+const withPrimary = (generation: number) => ({
+  [generation === 1 ? "a" : "b"]: {
+    ...up,
+    role: { role: "primary" as const, generation, agoMs: 0 },
+  },
+  c: as("replica"),
+});
+
+test("a replica is outdated from the failover on, and that stays recorded when it rejoins", () => {
+  const stage = afterFailover().at(200_000).report("x", withPrimary(2));
+  expect(stage.entry("c").roleChanges).toEqual([
+    { change: "rejoined", agoMs: 0, because: "it follows the primary" },
+    { change: "outdated", agoMs: 80_000, because: "not following the primary" },
+  ]);
+  expect(changes(stage, "c"), "no outage").toEqual([]);
+});
+
+test("a process that has not heard of the failover does not end that time", () => {
+  const stage = afterFailover().at(126_000).report("late", withPrimary(1));
+  expect(stage.entry("c").roleChanges).toMatchObject([{ change: "outdated" }]);
+});
+
+test("a time as outdated is stored in the words that every reader of the format keeps", () => {
+  const { cluster } = afterFailover();
+  expect(encodeCluster(cluster)).not.toMatch(/@(outdated|rejoined|foreign)/);
+  expect(decodeCluster(encodeCluster(cluster))).toMatchObject({ changes: cluster.changes });
+});

@@ -7,6 +7,7 @@ import type {
   Command,
   EndpointReport,
   EndpointSnapshot,
+  Report,
   Snapshot,
 } from "../../../../src/model/shared-state.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../../src/model/cluster-rules.ts";
@@ -43,7 +44,7 @@ export class Stage {
   report(
     reporter: string,
     words: Readonly<Record<string, Word>>,
-    more: { readonly looks?: boolean } = {},
+    more: Pick<Report, "looks" | "proposal"> = {},
   ): this {
     const last = this.#seqs.get(reporter);
     const seq = (last?.seq ?? 0) + 1;

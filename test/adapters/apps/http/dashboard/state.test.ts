@@ -3,9 +3,8 @@ import {
   applyFrame,
   type DashboardState,
   INITIAL_STATE,
+  renewed,
 } from "../../../../../dashboard/feed/state.ts";
-import { statusOf } from "../../../../../dashboard/text/status.ts";
-import { planOf } from "../../../../../dashboard/text/failover-plan.ts";
 import { summarise } from "../../../../../dashboard/text/summary.ts";
 import { scripted } from "../../../../../adapters/connectors/scripted/mod.ts";
 import { createHoldfast, type HoldfastEvent, type Stats } from "../../../../../mod.ts";
@@ -109,6 +108,30 @@ describe("the event log", () => {
     expect(entries).toMatchObject([{ text: "Call failed: NO_PRIMARY", times: 3, at: 3 }]);
   });
 
+  test("stays when the stream is renewed, and does not repeat what a new isolate finds", () => {
+    const down = {
+      type: "health",
+      endpoint: "a",
+      from: "alive",
+      to: "down",
+      because: "x",
+    } as const;
+    const state = after([{ ...down, at: 1_000 }], renewed(after([{ ...down, at: 0 }])));
+    expect(state.entries).toMatchObject([{ text: "is down: x", at: 0 }]);
+    expect(after([{ ...down, at: 60_000 }], state).entries, "a later outage").toHaveLength(2);
+  });
+
+  test("leaves the advice for a repair to the server's row", () => {
+    const returned = {
+      type: "returned",
+      endpoint: "a",
+      because: "It is … Stop it",
+      at: 0,
+    } as const;
+    expect(visibleTexts(after([{ ...returned, state: "stillPrimary" }])))
+      .toEqual(["a runs as a second primary, and gets no calls"]);
+  });
+
   test("keeps 200 entries of 1,000 events", () => {
     const role = { type: "role", endpoint: "a", from: "replica", to: "primary" } as const;
     const many = Array.from({ length: 1_000 }, (_, at) => ({ ...role, at: at * 60_000 }));
@@ -130,6 +153,7 @@ describe("the headline", () => {
     expect(summarise(await someStats(["a"]), undefined)).toMatchObject({
       tone: "down",
       text: "The primary, a, is unavailable",
+      impact: "Writes are stopped; b can serve reads.",
     });
   });
 
@@ -156,13 +180,4 @@ describe("the headline", () => {
     const done = after([{ ...step, to: "b", phase: "done", at: 4 }], begun);
     expect(summarise(stats, done.failover).text).toBe("All endpoints are healthy");
   });
-});
-
-test("the failover plan warns of data loss only if the primary is down", async () => {
-  const [a, b] = (await someStats()).endpoints;
-  if (a === undefined || b === undefined) throw new Error("There are two");
-  expect(planOf(a, b)).toMatchObject({ isForced: false });
-  const dead = { ...a, health: "down" } as const;
-  expect(statusOf(dead).label).toBe("Down");
-  expect(planOf(dead, b).risk).toContain("Writes that a has not replicated are lost");
 });

@@ -2,7 +2,6 @@
  * The dashboard as people have it: Debian's Chromium on a real cluster whose servers die.
  */
 
-import axe from "axe-core";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { runLoad } from "../../../../../../examples/demo/load.ts";
@@ -12,6 +11,7 @@ import { freshTally } from "../../../../../../examples/demo/tally.ts";
 import { startProxy, whyNoCluster } from "../../../../../support/cluster/mod.ts";
 import { statsWithChanges } from "../../../../telemetry/full-stats.ts";
 import { startChromium, whyNoChromium } from "./chromium.ts";
+import { act, isInView, PHONE, rowOf, violationsOf } from "./page-parts.ts";
 
 const missing = whyNoChromium() ?? whyNoCluster();
 if (missing !== undefined) console.warn(missing);
@@ -49,12 +49,6 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     });
     await page.goto(link);
     return page;
-  };
-  const rowOf = (page: Page, id: string) =>
-    page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: id, level: 3 }) });
-  const act = async (page: Page, id: string, what: RegExp): Promise<void> => {
-    await page.getByRole("button", { name: `Actions for ${id}` }).click();
-    await page.getByRole("button", { name: what }).filter({ visible: true }).click();
   };
 
   beforeAll(async () => {
@@ -159,7 +153,7 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     const isSeen = new Promise<void>((resolve) => letGo = resolve);
     await page.route("**/failover", async (route) => {
       await isSeen;
-      await route.fulfill({ json: { elapsedMs: 1 } });
+      await route.fulfill({ json: { to: "west", promoted: true, elapsedMs: 1 } });
     });
     await act(page, "west", /^Promote to primary/);
     const dialog = page.getByRole("dialog", { name: "Promote west to primary?" });
@@ -192,14 +186,54 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     await page.context().close();
   });
 
-  test("a lost connection shows the time of the last update, and the page reconnects", async () => {
-    await using proxy = await startProxy(Number(new URL(served.url).port));
-    const page = await open(proxy.via(served.look));
+  test("a reload while the server fails keeps the token, and signs in once it answers", async () => {
+    const page = await open(served.look);
     await page.getByText("Live", { exact: true }).waitFor();
+    await page.route("**/whoami", (route) => route.fulfill({ status: 502, body: "Bad Gateway" }));
+    await page.reload();
+    await page.getByRole("alert").filter({ hasText: "status 502" }).waitFor();
+    await page.reload();
+    await page.getByRole("alert").filter({ hasText: "keeps your token" }).waitFor();
+    await page.unroute("**/whoami");
+    await page.getByText("Live", { exact: true }).waitFor();
+    await page.context().close();
+    expect(wrong.splice(0).filter((said) => !said.includes("502"))).toEqual([]);
+  });
+
+  test("a token that is pasted with quotes signs in, and one with another character is named as the cause", async () => {
+    const page = await open(served.url);
+    const token = new URL(served.look).hash.slice("#token=".length);
+    await page.getByLabel("Token").fill(`${token.slice(0, 9)}…`);
+    await page.getByRole("button", { name: "Sign in" }).click();
+    await page.getByRole("alert").filter({ hasText: "a character that is not ASCII" }).waitFor();
+    await page.getByLabel("Token").fill(` “${token}”\u200B`);
+    await page.getByRole("button", { name: "Sign in" }).click();
+    await page.getByText("Live", { exact: true }).waitFor();
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await expect.poll(() => page.title()).toBe("holdfast");
+    await page.context().close();
+  });
+
+  test("on a phone, a lost connection and a failed action are in view, and the page reconnects", async () => {
+    await using proxy = await startProxy(Number(new URL(served.url).port));
+    const page = await open(proxy.via(served.steer), PHONE);
+    stage.db.isolate("west");
+    await rowOf(page, "west").getByText("Isolated", { exact: true }).waitFor();
     await proxy.behave({ kind: "refuse" });
-    await page.getByText(/Connection lost, last update \d/).waitFor();
+    await act(page, "west", /^Release/);
+    const failed = page.getByText(
+      /^Releasing west failed. The server is not responding. The action may/,
+    );
+    const lost = page.getByText(/Connection lost, last update \d/);
+    await Promise.all([failed.waitFor(), lost.waitFor()]);
+    expect(await page.evaluate(() => scrollY), "scrolled down").toBeGreaterThan(0);
+    expect([await isInView(failed), await isInView(lost)]).toEqual([true, true]);
+    await expect.poll(() => page.title()).toBe("Connection lost · holdfast");
+    expect(await violationsOf(page)).toEqual([]);
+    stage.db.release("west");
     await proxy.behave({ kind: "pass" });
     await page.getByText("Live", { exact: true }).waitFor();
+    await expect.poll(() => page.title()).not.toContain("lost");
     await page.context().close();
     // The browser itself tells of every request that fails.
     expect(wrong.splice(0).filter((said) => !said.includes("net::ERR"))).toEqual([]);
@@ -209,20 +243,20 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     [
       ["light", { colorScheme: "light" }],
       ["dark", { colorScheme: "dark" }],
-      ["on a phone", { colorScheme: "light", viewport: { width: 360, height: 740 } }],
+      ["on a phone", { colorScheme: "light", ...PHONE }],
     ] as const,
   )("has no serious accessibility violation and no horizontal overflow: %s", async (_, options) => {
     const page = await open(served.steer, options);
     await page.getByRole("heading", { name: "south", level: 3 }).waitFor();
-    const found = [await ask(page)];
+    const found = [await violationsOf(page)];
     await page.getByRole("button", { name: "Actions for west" }).click();
-    found.push(await ask(page));
+    found.push(await violationsOf(page));
     await page.getByRole("button", { name: /^Remove…/ }).filter({ visible: true }).click();
-    found.push(await ask(page));
+    found.push(await violationsOf(page));
     await page.getByRole("button", { name: "Cancel" }).click();
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByLabel("Token").waitFor();
-    found.push(await ask(page));
+    found.push(await violationsOf(page));
     expect(found.flat()).toEqual([]);
     const [content, window] = await page.evaluate(() => [
       document.documentElement.scrollWidth,
@@ -233,10 +267,7 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
   });
 
   test("a phone shows an outage of seconds on a strip of weeks, and says when the store is lost", async () => {
-    const page = await open(served.look, {
-      viewport: { width: 360, height: 740 },
-      timezoneId: "UTC",
-    });
+    const page = await open(served.look, { ...PHONE, timezoneId: "UTC" });
     const stats = await statsWithChanges();
     await page.route(
       "**/events?*",
@@ -265,12 +296,3 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     expect(wrong).toEqual([]);
   });
 });
-
-/** What axe finds serious or critical, with the place. */
-async function ask(page: Page): Promise<readonly string[]> {
-  await page.evaluate(axe.source);
-  const { violations } = await page.evaluate("axe.run()") as axe.AxeResults;
-  return violations
-    .filter(({ impact }) => impact === "serious" || impact === "critical")
-    .flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 200)}`));
-}
