@@ -6,7 +6,6 @@
  * @module
  */
 
-import type { EndpointSnapshot } from "../model/shared-state.ts";
 import {
   CIRCUIT_DEFAULTS,
   type CircuitOptions,
@@ -103,10 +102,11 @@ const IN_USE_MS = 120_000;
 
 /** What the last snapshot says of the endpoints that this process has removed, and others still use. */
 export function usedOnlyByOthers(
-  { removedHere, untranslated }: SharedState,
-): readonly EndpointSnapshot[] {
-  if (!untranslated || untranslated.fleet < 2) return [];
-  return untranslated.endpoints
+  { removedHere, untranslated, cached }: SharedState,
+): readonly Pick<CachedEndpoint, "id" | "changes" | "roleChanges">[] {
+  const { fleet = 0, endpoints = [] } = untranslated ?? cached ?? {};
+  if (fleet < 2) return [];
+  return endpoints
     .filter(({ id, answeredAgoMs = Infinity }) => removedHere.has(id) && answeredAgoMs < IN_USE_MS);
 }
 

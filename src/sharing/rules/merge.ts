@@ -48,7 +48,8 @@ export interface CachedEndpoint {
   readonly role: SharedEndpoint["role"];
   readonly lag: SharedEndpoint["lag"];
   readonly removed: boolean;
-  /** Their ages are those at `takenAt`. */
+  /** These ages are those at `takenAt`. */
+  readonly answeredAgoMs?: number;
   readonly changes?: EndpointSnapshot["changes"];
   readonly roleChanges?: EndpointSnapshot["roleChanges"];
 }
