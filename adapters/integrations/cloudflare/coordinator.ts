@@ -32,7 +32,7 @@ import { PersistentState, type SqlStorage } from "../../stores/durable-object/mo
 import { Alarm, type AlarmStorage } from "./alarm.ts";
 import { OwnDatabase } from "./own-database.ts";
 import { runCommand } from "./run-command.ts";
-import { SnapshotCopier } from "./snapshot-copy.ts";
+import { SnapshotCopier, WRITE_INTERVAL_MS } from "./snapshot-copy.ts";
 import { isDurableObject } from "./watchdog.ts";
 
 /**
@@ -109,7 +109,7 @@ export class Coordinator {
         }),
     });
     const copy = isDurableObject(options.store) ? options.store.copy : undefined;
-    this.#copier = copy && new SnapshotCopier(copy, now);
+    this.#copier = copy && new SnapshotCopier(copy, this.#state);
     this.#db = createHoldfastOn({ ...durableObjectRuntime, coordinates: true }, {
       ...options,
       store: this.#localStore(),
@@ -205,14 +205,19 @@ export class Coordinator {
   }
 
   #apply<T>(operation: StoreOperation<T>): T {
-    this.#copier?.begin(this.#state.cluster);
-    return this.#state.apply(operation, { random: Math.random(), rules: this.#rules });
+    const { version } = this.#state.cluster;
+    const answer = this.#state.apply(operation, { random: Math.random(), rules: this.#rules });
+    // The alarm is stored with the change, so the copy follows even if the object ends before it schedules its work.
+    if (this.#state.cluster.version !== version && this.#copier?.dueInMs() !== undefined) {
+      this.#alarm.scheduleIn(WRITE_INTERVAL_MS);
+    }
+    return answer;
   }
 
   /** Copies the shared state to Workers KV if a copy is configured and due, and sets the alarm for the next task. */
   #scheduleWork(firedAt?: number): void {
-    if (this.#copier?.dueInMs(this.#state.cluster) === 0) {
-      this.#waitUntil(this.#copier.write(this.#state.cluster, this.snapshot()));
+    if (this.#copier?.dueInMs() === 0) {
+      this.#waitUntil(this.#copier.write(this.snapshot()));
     }
     const delayMs = this.#wakeInMs();
     if (delayMs !== undefined) this.#alarm.scheduleIn(delayMs, firedAt);
@@ -237,7 +242,7 @@ export class Coordinator {
         );
       }
     }
-    soonest.push(this.#copier?.dueInMs(this.#state.cluster) ?? Infinity);
+    soonest.push(this.#copier?.dueInMs() ?? Infinity);
     const delayMs = Math.min(...soonest);
     return Number.isFinite(delayMs) ? delayMs : undefined;
   }

@@ -51,7 +51,7 @@ export class PersistentState {
     const now = this.now();
     const before = this.cluster;
     const after = stepSharedState(before, event, now, context);
-    if (after.version !== before.version) this.#write(CLUSTER, encodeCluster(after));
+    if (after.version !== before.version) this.writeRow(CLUSTER, encodeCluster(after));
     this.#cluster = after;
     return answer(after, before, { now, rules: context.rules });
   }
@@ -68,27 +68,33 @@ export class PersistentState {
     return this.#lastAt;
   }
 
-  #read(): Cluster {
-    const { storage: { sql }, warn } = this.#parts;
+  /** The value of a row in the object's table, or `undefined`. A release ignores the rows that it does not know. */
+  readRow(name: string): unknown {
+    const { sql } = this.#parts.storage;
     sql.exec("create table if not exists holdfast (name text primary key, value text not null)");
-    const [row] = [...sql.exec("select value from holdfast where name = ?", CLUSTER)];
-    const text = row?.["value"];
+    const [row] = [...sql.exec("select value from holdfast where name = ?", name)];
+    return row?.["value"];
+  }
+
+  /** Stores a row. The table exists once any row has been read. */
+  writeRow(name: string, value: string): void {
+    const upsert =
+      "insert into holdfast values (?, ?) on conflict (name) do update set value = excluded.value";
+    this.#parts.storage.sql.exec(upsert, name, value);
+  }
+
+  #read(): Cluster {
+    const text = this.readRow(CLUSTER);
     // A non-string value may come from a newer holdfast release, and must not be treated as missing and overwritten.
     if (text !== undefined && typeof text !== "string") throw newerFormatError(NAME);
     const { cluster, now } = readStoredState({ text, mark: "", now: this.now() }, NAME);
     this.#lastAt = now;
     if (text !== undefined && decodeCluster(text)?.origin !== cluster.origin) {
-      this.#write(UNREADABLE, text.slice(0, MAX_UNREADABLE_LENGTH));
-      warn(
+      this.writeRow(UNREADABLE, text.slice(0, MAX_UNREADABLE_LENGTH));
+      this.#parts.warn(
         "the stored state was unusable: it was reset, and the isolates report again",
       );
     }
     return cluster;
-  }
-
-  #write(name: string, value: string): void {
-    const upsert =
-      "insert into holdfast values (?, ?) on conflict (name) do update set value = excluded.value";
-    this.#parts.storage.sql.exec(upsert, name, value);
   }
 }

@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import type { Snapshot } from "../../../mod.ts";
 import { until, whyNoCluster } from "../../support/cluster/mod.ts";
 import type { Shape } from "./shared-orders.ts";
 import { type Ground, type SharedPlace, startGround, startShared } from "./shared-place.ts";
@@ -209,6 +210,22 @@ describe.skipIf(missing)(`isolates with shared state ${missing ?? ""}`, () => {
     await expect(
       until(async () => (await shared.say()).rings > 0, { what: "the alarm to ring again" }),
     ).resolves.toBe(true);
+  });
+
+  test("a write of the copy that KV has refused is repeated after a restart of the object", async () => {
+    shared = await startShared({ ...unwatched({}), bootstrap: true }, 1);
+    const copied = async () =>
+      (await shared.ask<Snapshot | null>(0, "copy"))?.endpoints.find(({ id }) => id === "replica1");
+    await shared.query(0);
+    await until(copied, { what: "the first copy" });
+    await shared.ask(0, "refuse", true);
+    await shared.ask(0, "command", { type: "isolate", endpoint: "replica1" });
+    await shared.ask(0, "abort");
+    await shared.ask(0, "refuse", false);
+    await until(async () => (await copied())?.phase === "isolated", {
+      what: "the isolation in the copy",
+    });
+    expect(await copied()).toMatchObject({ phase: "isolated" });
   });
 
   test("an isolate that starts while the object is slow takes the copy in KV", async () => {

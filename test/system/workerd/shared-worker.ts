@@ -60,8 +60,20 @@ function moody(namespace: CoordinatorNamespace): CoordinatorNamespace {
   };
 }
 
+/** A KV that refuses writes while its key `refuses` is true, which all isolates see. */
+function refusing(kv: KvNamespace): KvNamespace {
+  return {
+    get: (key, options) => kv.get(key, options),
+    async put(key, value) {
+      const refuses = await kv.get("refuses", { type: "text" });
+      if (refuses === "true") throw new Error("KV PUT failed: 429 Too Many Requests");
+      await kv.put(key, value);
+    },
+  };
+}
+
 function optionsFor({ SHAPE, KV, HoldfastCoordinator }: Env): HoldfastOptions {
-  const bootstrap = SHAPE.bootstrap === true ? { bootstrap: workersKv(KV) } : {};
+  const bootstrap = SHAPE.bootstrap === true ? { bootstrap: workersKv(refusing(KV)) } : {};
   const { urls, options } = SHAPE;
   return {
     endpoints: Object.entries(urls).map(([id, url]) => {
@@ -176,6 +188,8 @@ async function answer(request: Request, env: Env, ctx: ExecutionContext): Promis
       return await db.command(order as IsolationCommand);
     case "copy":
       return await workersKv(env.KV).copy.read();
+    case "refuse":
+      return await env.KV.put("refuses", String(order));
     case "say":
       return await object.say();
     case "abort":

@@ -301,4 +301,119 @@ describe("the coordinator", () => {
     expect(copies.length).toBeLessThanOrEqual(3);
     expect(copies.at(-1)?.version).toBe(version);
   });
+
+  describe("with a copy in KV", () => {
+    type Mood = "well" | "refusing" | "silent";
+
+    async function copyScene(more: Partial<HoldfastOptions> = { probe: { intervalMs: 0 } }) {
+      const kv = { mood: "well" as Mood, putsAt: [] as number[], copies: [] as Snapshot[] };
+      const made = scene(more, {
+        read: async () => undefined,
+        async write(snapshot) {
+          kv.putsAt.push(Date.now());
+          if (kv.mood === "silent") await new Promise(() => {});
+          if (kv.mood !== "well") throw new Error("KV PUT failed: 429 Too Many Requests");
+          kv.copies.push(snapshot);
+        },
+      });
+      await reporter(made.store).tell(up("p"), up("q"), up("r"));
+      await pass(2 * MINUTE);
+      const command = async (type: "isolate" | "release"): Promise<void> => {
+        await made.store.command({ type, endpoint: "r" });
+        await pass(0);
+      };
+      const isCopyIsolated = (): boolean => entryOf(kv.copies.at(-1)!, "r").phase === "isolated";
+      return { ...made, kv, command, isCopyIsolated };
+    }
+
+    test.each([["stays awake", false], ["is evicted", true]])(
+      "a refused write is repeated without a further request, if the object %s",
+      async (_, isEvicted) => {
+        const { kv, command, restart, isCopyIsolated } = await copyScene();
+        kv.mood = "refusing";
+        await command("isolate");
+        kv.mood = "well";
+        if (isEvicted) restart();
+        await pass(MINUTE);
+        expect(isCopyIsolated()).toBe(true);
+      },
+    );
+
+    test("a write that waits for its second is made after a restart, and not before it is due", async () => {
+      const { kv, command, restart, wake, isCopyIsolated } = await copyScene();
+      await command("isolate");
+      await command("release");
+      restart();
+      await wake();
+      await pass(2_000);
+      expect(isCopyIsolated()).toBe(false);
+      const [first = 0, second = 0] = kv.putsAt.slice(-2);
+      expect(second - first).toBeGreaterThanOrEqual(1_000);
+    });
+
+    test("a change during a write that never ends is copied", async () => {
+      const { kv, store, command, isCopyIsolated } = await copyScene();
+      kv.mood = "silent";
+      await store.command({ type: "isolate", endpoint: "q" });
+      await pass(1_000);
+      kv.mood = "well";
+      await command("isolate");
+      await pass(MINUTE);
+      expect(isCopyIsolated()).toBe(true);
+    });
+
+    test("a write that an eviction has cut off is repeated", async () => {
+      const { kv, command, restart, isCopyIsolated } = await copyScene();
+      kv.mood = "silent";
+      await command("isolate");
+      kv.mood = "well";
+      restart();
+      await pass(2_000);
+      expect(isCopyIsolated()).toBe(true);
+    });
+
+    test("a state that was stored without a record of its copy is copied once", async () => {
+      const { kv, storage, store, restart } = await copyScene();
+      storage.sql.exec("delete from holdfast where name != 'cluster'");
+      kv.putsAt.length = 0;
+      for (let life = 0; life < 3; life++) {
+        restart();
+        await reporter(store).tell(up("p"), up("q"), up("r"));
+        await pass(MINUTE);
+      }
+      expect(kv.putsAt).toHaveLength(1);
+    });
+
+    test("while KV refuses, the pauses grow across evictions, and the copy follows when it accepts", async () => {
+      const { kv, command, restart, wake, isCopyIsolated } = await copyScene();
+      kv.mood = "refusing";
+      kv.putsAt.length = 0;
+      await command("isolate");
+      for (let life = 0; life < 120; life++) {
+        restart();
+        await wake();
+        await pass(MINUTE / 2);
+      }
+      expect(kv.putsAt.length, "attempts in an hour").toBeLessThan(20);
+      kv.mood = "well";
+      await pass(5 * MINUTE);
+      expect(isCopyIsolated()).toBe(true);
+    });
+
+    test("an object that hibernates between reports and cron triggers writes nothing without a change", async () => {
+      const { kv, storage, store, restart, wake } = await copyScene({});
+      const failover = store.command({ type: "failover", from: "p", to: "r" });
+      await pass(20 * MINUTE);
+      await failover;
+      kv.putsAt.length = 0;
+      const record = storage.kept("copy");
+      for (let life = 0; life < 20; life++) {
+        restart();
+        await (life % 2 === 0 ? wake() : reporter(store).tell(up("q"), up("r")));
+        await pass(2 * MINUTE);
+      }
+      expect(kv.putsAt).toEqual([]);
+      expect(storage.kept("copy")).toBe(record);
+    });
+  });
 });
