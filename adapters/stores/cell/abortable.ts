@@ -9,14 +9,19 @@ import { StoreError } from "../../../src/errors.ts";
 /** The timeout of a call that has no signal, such as an operator command. */
 const DEFAULT_TIMEOUT_MS = 5_000;
 
+/** The signal of a call that has none. */
+export function defaultSignal(timeoutMs: number = DEFAULT_TIMEOUT_MS): AbortSignal {
+  return AbortSignal.timeout(timeoutMs);
+}
+
 /** Settles like `work`, or rejects with a `StoreError` when the signal fires. A later result is discarded. */
 export function unlessAborted<T>(
   work: Promise<T>,
   store: string,
   given: AbortSignal | undefined,
-  timeoutMs: number = DEFAULT_TIMEOUT_MS,
+  timeoutMs?: number,
 ): Promise<T> {
-  const signal = given ?? AbortSignal.timeout(timeoutMs);
+  const signal = given ?? defaultSignal(timeoutMs);
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(timeoutError(store, signal));
     signal.addEventListener("abort", stop);

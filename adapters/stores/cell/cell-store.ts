@@ -23,7 +23,7 @@ import {
   type StoreOperation,
   syncOperation,
 } from "./store-operation.ts";
-import { throwIfAborted, unlessAborted } from "./abortable.ts";
+import { defaultSignal, throwIfAborted, unlessAborted } from "./abortable.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { backoffMs, nthDraw } from "../../../src/time/backoff.ts";
 import { pause } from "../../shared/web/wait.ts";
@@ -110,7 +110,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
   async function applyOperation<T>(
     { event, answer }: StoreOperation<T>,
     context: StepContext,
-    signal: AbortSignal | undefined,
+    signal: AbortSignal,
     onRead: ((answer: T) => void) | undefined,
   ): Promise<T> {
     let present = cachedValue();
@@ -169,7 +169,9 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
   const method = <I, T>(operationFor: (input: I) => StoreOperation<T>) =>
   (
     input: I,
-    { rules = CLUSTER_DEFAULTS, random = randomRatio(), signal }: Partial<StoreTerms> = {},
+    { rules = CLUSTER_DEFAULTS, random = randomRatio(), signal = defaultSignal() }: Partial<
+      StoreTerms
+    > = {},
     onRead?: (answer: T) => void,
   ): Promise<T> => {
     const syncsPerSecond = Math.min(rules.syncsPerSecond, MAX_SYNCS_PER_SECOND);

@@ -4,10 +4,12 @@
  * @module
  */
 
+import { defaultSignal } from "../cell/abortable.ts";
 import type { Cell, CellValue, Swap } from "../cell/cell.ts";
 import { newerFormatError } from "../cell/stored-state.ts";
-import type { DenoKv, DenoKvKey } from "./kv.ts";
+import type { DenoKvKey } from "./kv.ts";
 import type { KvHandle } from "./kv-handle.ts";
+import type { KvRequests } from "./kv-requests.ts";
 
 /** The `mark` of a missing key. A real versionstamp is never empty. */
 const MISSING_MARK = "";
@@ -26,27 +28,27 @@ export class KvCell implements Cell {
     this.#key = key;
   }
 
-  // Deno KV accepts no signal. `cellStore` stops waiting when the signal fires.
-  read(): Promise<CellValue> {
-    return this.#database.use("to read the shared state", (kv) => this.#readValue(kv));
+  read(signal: AbortSignal = defaultSignal()): Promise<CellValue> {
+    return this.#database.use(
+      "to read the shared state",
+      signal,
+      (kv) => this.#readValue(kv, signal),
+    );
   }
 
-  swap({ mark }: CellValue, text: string): Promise<Swap> {
-    const versionstamp = mark === MISSING_MARK ? null : mark;
-    return this.#database.use("to write the shared state", async (kv) => {
-      const done = await kv.atomic().check({ key: this.#key, versionstamp }).set(
-        this.#key,
-        new TextEncoder().encode(text),
-      )
-        .commit();
-      if (!done.ok) return { swapped: false, reading: await this.#readValue(kv) };
+  swap({ mark }: CellValue, text: string, signal: AbortSignal = defaultSignal()): Promise<Swap> {
+    const key = this.#key;
+    const check = { key, versionstamp: mark === MISSING_MARK ? null : mark };
+    const bytes = new TextEncoder().encode(text);
+    return this.#database.use("to write the shared state", signal, async (kv) => {
+      const done = await kv.commit(key, (write) => write.check(check).set(key, bytes), signal);
+      if (!done.ok) return { swapped: false, reading: await this.#readValue(kv, signal) };
       return { swapped: true, reading: { text, mark: done.versionstamp, now: Date.now() } };
     });
   }
 
-  /** Reads with strong consistency. An eventual read may return a stale versionstamp, and the swap would then fail. */
-  async #readValue(kv: DenoKv): Promise<CellValue> {
-    const { value: stored, versionstamp } = await kv.get(this.#key, { consistency: "strong" });
+  async #readValue(kv: KvRequests, signal: AbortSignal): Promise<CellValue> {
+    const { value: stored, versionstamp } = await kv.read(this.#key, signal);
     // A value of another type may come from a newer version, and must not be treated as missing and overwritten.
     const value = stored ?? undefined;
     if (value !== undefined && !(value instanceof Uint8Array)) throw newerFormatError(this.name);

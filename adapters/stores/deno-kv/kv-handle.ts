@@ -7,6 +7,8 @@
 import { StoreError } from "../../../src/errors.ts";
 import { isClosed, isLocked, storeError } from "./failure.ts";
 import type { DenoKv } from "./kv.ts";
+import { type KvRequests, requestsOf } from "./kv-requests.ts";
+import { SingleFlight } from "./single-flight.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
 import { pause } from "../../shared/web/wait.ts";
 
@@ -25,42 +27,52 @@ export type DenoKvSource = DenoKv | Promise<DenoKv> | (() => DenoKv | Promise<De
 
 /** Keeps a KV database open, and converts its errors to `StoreError`. */
 export class KvHandle {
-  readonly #open: () => DenoKv | Promise<DenoKv>;
-  #opened: Promise<DenoKv> | undefined;
+  readonly #source: DenoKvSource;
+  readonly #opening = new SingleFlight<KvRequests>();
+  #opened: KvRequests | undefined;
 
   constructor(source: DenoKvSource) {
-    this.#open = typeof source === "function" ? source : () => source;
+    this.#source = source;
     // Avoids an unhandled rejection before the first use. `use()` still reports the error.
     if (source instanceof Promise) source.catch(() => {});
   }
 
   /** Runs `work`, and retries while the file is locked. `action` is for error messages: `to read the shared state`. */
-  async use<T>(action: string, work: (kv: DenoKv) => Promise<T>): Promise<T> {
+  async use<T>(
+    action: string,
+    signal: AbortSignal,
+    work: (kv: KvRequests) => Promise<T>,
+  ): Promise<T> {
     for (let tries = 1;; tries++) {
       try {
         // If opening fails, the next call opens again.
-        this.#opened ??= Promise.resolve().then(this.#open);
-        return await work(await this.#kv(this.#opened));
+        return await work(this.#opened ?? await this.#opening.run("", () => this.#open(), signal));
       } catch (thrown) {
         if (isClosed(thrown)) this.#opened = undefined;
         if (!isLocked(thrown) || tries === MAX_TRIES) throw storeError(action, thrown);
       }
-      await pause(backoffMs(tries, Math.random(), BACKOFF));
+      await pause(backoffMs(tries, Math.random(), BACKOFF), signal);
     }
   }
 
-  async #kv(opened: Promise<DenoKv>): Promise<DenoKv> {
-    try {
-      return await opened;
-    } catch (cause) {
-      if (this.#opened === opened) this.#opened = undefined;
-      throw cause;
-    }
+  async #open(): Promise<KvRequests> {
+    const source = this.#source;
+    this.#opened = requestsOf(await (typeof source === "function" ? source() : source));
+    return this.#opened;
   }
 }
 
+let defaultHandle: KvHandle | undefined;
+
+/** All stores share the default database's handle: Deno repeats the login of each open one until that succeeds. */
+export function handleOf(source: DenoKvSource | undefined): KvHandle {
+  if (source !== undefined) return new KvHandle(source);
+  defaultHandle ??= new KvHandle(openDefault);
+  return defaultHandle;
+}
+
 /** Opens the default KV database: the app's on Deno Deploy, and elsewhere one chosen by the main module's path. */
-export function openDefault(): Promise<DenoKv> {
+function openDefault(): Promise<DenoKv> {
   const { Deno } = globalThis as { readonly Deno?: { openKv?(): Promise<DenoKv> } };
   if (Deno === undefined) {
     throw new StoreError(

@@ -6,10 +6,12 @@
 
 import { StoreError } from "../../../src/errors.ts";
 import type { LeaseAnswer, LeaseRequest } from "../../../src/ports/store.ts";
+import { defaultSignal } from "../cell/abortable.ts";
 import { newerFormatError } from "../cell/stored-state.ts";
 import { MAX_LEASE_MS, readHolder, readLease } from "../cell/lease-request.ts";
-import type { DenoKv, DenoKvCheck, DenoKvKey } from "./kv.ts";
+import type { DenoKvAtomic, DenoKvCheck, DenoKvKey } from "./kv.ts";
 import type { KvHandle } from "./kv-handle.ts";
+import type { KvRequests } from "./kv-requests.ts";
 
 /** After this many write conflicts in a row, the call fails as overloaded. */
 const MAX_TRIES = 5;
@@ -45,8 +47,13 @@ export class KvLeases {
 
   async lease(input: LeaseRequest): Promise<LeaseAnswer> {
     const request = readLease(input);
+    const signal = defaultSignal();
     for (let tries = 0; tries < MAX_TRIES; tries++) {
-      const answer = await this.#database.use("to lease", (kv) => this.#tryLease(kv, request));
+      const answer = await this.#database.use(
+        "to lease",
+        signal,
+        (kv) => this.#tryLease(kv, request, signal),
+      );
       if (answer !== undefined) return answer;
     }
     throw conflictError(request.name);
@@ -55,11 +62,12 @@ export class KvLeases {
   async unlease(input: Pick<LeaseRequest, "name" | "holder">): Promise<void> {
     const { name, holder } = readHolder(input);
     const key = this.#leaseKey(name);
+    const signal = defaultSignal();
     for (let tries = 0; tries < MAX_TRIES; tries++) {
-      const isDone = await this.#database.use("to release a lease", async (kv) => {
-        const [check, value] = await read(kv, key);
+      const isDone = await this.#database.use("to release a lease", signal, async (kv) => {
+        const [check, value] = await read(kv, key, signal);
         if (parseLease(value)?.holder !== holder) return true;
-        return (await kv.atomic().check(check).delete(key).commit()).ok;
+        return (await kv.commit(key, (write) => write.check(check).delete(key), signal)).ok;
       });
       if (isDone) return;
     }
@@ -68,13 +76,14 @@ export class KvLeases {
 
   /** Makes one attempt to acquire or renew the lease. Returns `undefined` after a write conflict. */
   async #tryLease(
-    kv: DenoKv,
+    kv: KvRequests,
     { name, holder, ttlMs }: LeaseRequest,
+    signal: AbortSignal,
   ): Promise<LeaseAnswer | undefined> {
     const tokenKey = [...this.#prefix, "token", name];
     const [[check, value], [tokenCheck, last]] = await Promise.all([
-      read(kv, this.#leaseKey(name)),
-      read(kv, tokenKey),
+      read(kv, this.#leaseKey(name), signal),
+      read(kv, tokenKey, signal),
     ]);
     const now = Date.now();
     const held = parseLease(value, now);
@@ -86,10 +95,11 @@ export class KvLeases {
     if (typeof highest !== "number") throw newerFormatError("deno-kv", "a lease");
     const token = held?.token ?? highest + 1;
     const lease: StoredLease = { v: FORMAT, holder, token, until: now + ttlMs, ttlMs };
-    const write = kv.atomic().check(check, tokenCheck)
-      .set(check.key, lease, { expireIn: ttlMs });
-    if (token !== last) write.set(tokenKey, token);
-    const done = await write.commit();
+    const build = (operation: DenoKvAtomic): DenoKvAtomic => {
+      const write = operation.check(check, tokenCheck).set(check.key, lease, { expireIn: ttlMs });
+      return token === last ? write : write.set(tokenKey, token);
+    };
+    const done = await kv.commit(check.key, build, signal);
     if (!done.ok) return undefined;
     return { held: true, token, forMs: Math.max(0, lease.until - Date.now()) };
   }
@@ -99,8 +109,12 @@ export class KvLeases {
   }
 }
 
-async function read(kv: DenoKv, key: DenoKvKey): Promise<[check: DenoKvCheck, value: unknown]> {
-  const { value, versionstamp } = await kv.get(key, { consistency: "strong" });
+async function read(
+  kv: KvRequests,
+  key: DenoKvKey,
+  signal: AbortSignal,
+): Promise<[check: DenoKvCheck, value: unknown]> {
+  const { value, versionstamp } = await kv.read(key, signal);
   return [{ key, versionstamp }, value];
 }
 

@@ -33,7 +33,7 @@ import { cellStore } from "../cell/cell-store.ts";
 import type { DenoKvKey } from "./kv.ts";
 import { KvCell } from "./kv-cell.ts";
 import { KvLeases } from "./leases.ts";
-import { type DenoKvSource, KvHandle, openDefault } from "./kv-handle.ts";
+import { type DenoKvSource, handleOf } from "./kv-handle.ts";
 import { fits, Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 export type {
@@ -88,6 +88,9 @@ export interface DenoKvStoreOptions {
  * One key sustains about fifty writes per second from nearby, and fewer from another continent, so the store limits the
  * sync rate. If processes share a local KV file, a call is retried while another process has the file locked.
  *
+ * Deno repeats a failed request to a remote KV until it succeeds. So the stores on one KV database send one read and one
+ * write at a time for each key, and a call fails when its time is over: after 5 s, unless it has a signal.
+ *
  * Throws an `OptionError` for invalid options. Calls reject with a `StoreError` if `Deno.openKv` or a permission is
  * missing, the database is closed, the value is too large or a lease request is invalid. The error has `overloaded` set
  * if a file stays locked, there were too many write conflicts, or a quota is used up.
@@ -97,9 +100,9 @@ export interface DenoKvStoreOptions {
  * ```
  */
 export function denoKvStore(options: DenoKvStoreOptions = {}): LeasingStore {
-  const { kv = openDefault, prefix = ["holdfast"] } = options;
+  const { kv, prefix = ["holdfast"] } = options;
   checkOptions(options);
-  const database = new KvHandle(kv);
+  const database = handleOf(kv);
   const leases = new KvLeases(database, prefix);
   return {
     ...cellStore(new KvCell(database, [...prefix, "belief"])),

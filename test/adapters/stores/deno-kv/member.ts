@@ -8,6 +8,8 @@
 import process from "node:process";
 import { denoKvStore } from "../../../../adapters/stores/deno-kv/mod.ts";
 import type { DenoKv } from "../../../../adapters/stores/deno-kv/kv.ts";
+import { CLUSTER_DEFAULTS } from "../../../../src/model/cluster-rules.ts";
+import type { Report } from "../../../../src/model/shared-state.ts";
 import type { LeaseAnswer, LeaseRequest } from "../../../../src/ports/store.ts";
 import { obey } from "./obey.ts";
 
@@ -30,6 +32,12 @@ const store = denoKvStore({
 
 await obey({
   sync: store.sync.bind(store),
+  syncWithin: (timeoutMs: number, report: Report): Promise<unknown> =>
+    store.sync(report, {
+      rules: CLUSTER_DEFAULTS,
+      random: 0,
+      signal: AbortSignal.timeout(timeoutMs),
+    }),
   claim: store.claim.bind(store),
   command: store.command.bind(store),
   lease: store.lease.bind(store),
