@@ -71,6 +71,7 @@ export const IMPORT_RULES: Readonly<Record<string, ImportRule>> = {
       "src/errors.ts",
       "src/ports/",
       "src/time/",
+      "src/async/callback-errors.ts",
       "src/async/wait.ts",
       "src/statement/",
       "src/outcomes/",

@@ -11,7 +11,6 @@ import type { CancelSet } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope, ScopeSource } from "./client-state.ts";
 import { suspensionOf } from "./suspension.ts";
 import type { WaitUntil } from "../pool/state.ts";
-import { ignore } from "../observability/event-bus.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
 
 /** The scope of all calls, or of one session whose background work goes to `waitUntil`. */
@@ -90,7 +89,7 @@ export function nothingPending(): IoScope["pending"] {
 /** Passes background work to the runtime's `waitUntil`, whose errors are ignored. */
 export function keepAlive(waitUntil: WaitUntil | undefined, work: Promise<unknown>): void {
   try {
-    const settled = work.then(ignore, ignore);
+    const settled = work.then(() => {}, () => {});
     waitUntil?.(settled);
   } catch {
     // The request is over: the work may end halfway.

@@ -38,7 +38,6 @@ export { openConnection } from "../pool/open-connection.ts";
 export { sendText } from "../pool/send.ts";
 export { watchLimits } from "../transactions/reserve-limits.ts";
 export { knownLending, type Lending } from "../health/detect-pooler.ts";
-export { tellQuietly } from "../observability/event-bus.ts";
 export { clientFailure } from "../pool/pool-failure.ts";
 export { refuseNativeLeak } from "../call/native-leak.ts";
 export { diedIdle } from "../transactions/reserve-loss.ts";

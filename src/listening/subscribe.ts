@@ -24,7 +24,7 @@ export async function subscribe(
   if (signal?.aborted === true) throw aborted();
   scope.subscriptions ??= new Subscriptions(scope);
   const { subscriptions } = scope;
-  const subscriber = new Subscriber(channel, listener, options);
+  const subscriber = new Subscriber(channel, listener, options, scope.runtime.warn);
   const abort = (): void => void subscriptions.remove(subscriber, aborted());
   signal?.addEventListener("abort", abort);
   subscriber.onEnd = () => signal?.removeEventListener("abort", abort);

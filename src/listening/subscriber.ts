@@ -9,8 +9,9 @@
  */
 
 import type { HoldfastError } from "../errors.ts";
-import { tellQuietly } from "../observability/event-bus.ts";
+import { callAndLog, logError } from "../async/callback-errors.ts";
 import type { Notification } from "../ports/connector.ts";
+import type { Runtime } from "../ports/runtime.ts";
 import type { ListenOptions, NotificationListener } from "./types.ts";
 
 export class Subscriber {
@@ -21,15 +22,22 @@ export class Subscriber {
   onEnd: (() => void) | undefined;
   readonly #listener: NotificationListener;
   readonly #options: ListenOptions;
+  readonly #warn: Runtime["warn"];
   /** Emptied by the next microtask, so it holds no more than one read of the socket has brought. */
   readonly #calls: (() => unknown)[] = [];
   #wake: (() => void) | undefined;
   #resolveStarted: ((error: HoldfastError | undefined) => void) | undefined;
 
-  constructor(channel: string, listener: NotificationListener, options: ListenOptions) {
+  constructor(
+    channel: string,
+    listener: NotificationListener,
+    options: ListenOptions,
+    warn: Runtime["warn"],
+  ) {
     this.channel = channel;
     this.#listener = listener;
     this.#options = options;
+    this.#warn = warn;
     this.started = new Promise((resolve) => this.#resolveStarted = resolve);
     void this.#dispatch();
   }
@@ -54,7 +62,7 @@ export class Subscriber {
   /** The server has listened for it, and does not now. */
   interrupt(error: HoldfastError): void {
     this.state = "interrupted";
-    this.#enqueue(() => this.#report(error));
+    this.#enqueue(() => this.#passToOnError(error));
   }
 
   end(error?: HoldfastError): void {
@@ -80,12 +88,18 @@ export class Subscriber {
     try {
       if (this.state !== "ended") await call();
     } catch (error) {
-      this.#report(error);
+      if (this.#options.onError) this.#passToOnError(error);
+      else {logError(
+          this.#warn,
+          `a callback of listen(${JSON.stringify(this.channel)})`,
+          this,
+          error,
+        );}
     }
   }
 
-  #report(error: unknown): void {
-    const { onError } = this.#options;
-    if (onError !== undefined) tellQuietly(onError, error);
+  #passToOnError(error: unknown): void {
+    const name = `onError of listen(${JSON.stringify(this.channel)})`;
+    callAndLog(this.#warn, name, this.#options.onError, error);
   }
 }

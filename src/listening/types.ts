@@ -18,7 +18,8 @@ export interface ListenOptions {
   readonly onListen?: (event: { readonly mayHaveMissed: boolean }) => unknown;
   /**
    * Receives a `HoldfastError` when the connection is lost and for each reconnect that fails, and whatever the listener
-   * or `onListen` throws or rejects with. The subscription continues.
+   * or `onListen` throws or rejects with. The subscription continues. Without `onError`, the errors of those
+   * callbacks are logged with `console.warn`, as those of `onError` itself are.
    */
   readonly onError?: (error: unknown) => unknown;
   /** @internal Gets the id of the server process before each `onListen`. Not enumerable. */

@@ -1,13 +1,14 @@
 /**
  * Event bus: passes events to the listeners, in the order in which they happened. A listener that
- * throws or rejects affects neither the call nor other listeners.
+ * throws or rejects is logged, and affects neither the call nor other listeners.
  *
  * @module
  */
 
 import type { EventType, HoldfastEvent } from "../model/event.ts";
+import { callAndLog } from "../async/callback-errors.ts";
 import type { Observer } from "../ports/observer.ts";
-import type { Clock } from "../ports/runtime.ts";
+import type { Runtime } from "../ports/runtime.ts";
 
 /** The event of one type. */
 export type EventOf<T extends EventType> = Extract<HoldfastEvent, { readonly type: T }>;
@@ -16,7 +17,7 @@ export type EventOf<T extends EventType> = Extract<HoldfastEvent, { readonly typ
 export type Unstamped<E = HoldfastEvent> = E extends HoldfastEvent ? Omit<E, "at"> : never;
 
 export class EventBus {
-  readonly #clock: Clock;
+  readonly #runtime: Runtime;
   readonly #listeners = new Map<EventType | "*", Set<Observer>>();
   /** The event that is being passed on, and those that happened meanwhile. */
   readonly #pending: HoldfastEvent[] = [];
@@ -25,8 +26,8 @@ export class EventBus {
   /** How many of them receive every event. */
   loggers = 0;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
   }
 
   /** Adds a listener. The returned function removes it. */
@@ -61,7 +62,7 @@ export class EventBus {
 
   emit(event: Unstamped): void {
     if (this.#listeners.size === 0) return;
-    this.#pending.push({ ...event, at: this.#clock.now() } as HoldfastEvent);
+    this.#pending.push({ ...event, at: this.#runtime.clock.now() } as HoldfastEvent);
     // A listener may cause another event. That event waits, so that every listener receives the
     // cause first.
     if (this.#pending.length > 1) return;
@@ -75,21 +76,8 @@ export class EventBus {
   #notify(type: EventType | "*", event: HoldfastEvent): void {
     const listeners = this.#listeners.get(type);
     if (!listeners) return;
-    for (const listener of listeners) tellQuietly(listener, event);
-  }
-}
-
-/** Calls a listener. Its error must not fail a call. */
-export function tellQuietly<E>(listener: (event: E) => unknown, event: E): void {
-  try {
-    const result = listener(event);
-    // The rejection of a promise has to be handled, or it would end the process.
-    if (typeof result === "object" && result !== null && "then" in result) {
-      Promise.resolve(result).catch(ignore);
+    for (const listener of listeners) {
+      callAndLog(this.#runtime.warn, "an event listener", listener, event);
     }
-  } catch {
-    // The listener's error is its own affair.
   }
 }
-
-export function ignore(): void {}

@@ -7,7 +7,7 @@
 import { isHoldfastError } from "../errors.ts";
 import type { Trace } from "../ports/trace.ts";
 import { MAX_SHOWN, withoutLiterals } from "../statement/summary.ts";
-import { tellQuietly } from "./event-bus.ts";
+import { callAndLog } from "../async/callback-errors.ts";
 import type { ClientTracer } from "./state.ts";
 import { quietly } from "../model/quietly.ts";
 
@@ -25,7 +25,7 @@ export interface QueryLogOptions {
    */
   readonly values?: boolean;
   /**
-   * Receives each record. Its errors are ignored.
+   * Receives each record. Its errors are logged.
    * @default prints `message` with `console.log`
    */
   readonly write?: (query: LoggedQuery) => unknown;
@@ -101,7 +101,7 @@ export function withQueryLog(
         } as const;
         const message = lineOf(query, hasLiterals);
         if (write === undefined) runtime.print?.(message);
-        else tellQuietly(write, { message, ...query });
+        else callAndLog(runtime.warn, "logQueries.write", write, { message, ...query });
       }
     };
     const trace: LogTrace = {

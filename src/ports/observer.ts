@@ -6,7 +6,7 @@
 
 import type { AlertEventRecord, HoldfastEvent } from "../model/event.ts";
 
-/** Receives every event, synchronously. Errors that it throws are ignored. */
+/** Receives every event, synchronously. Errors that it throws are logged. */
 export type Observer = (event: HoldfastEvent) => void;
 
 /** An alert that fired or was resolved, as an {@link AlertSink} gets it. */

@@ -17,7 +17,7 @@ import type { Failure } from "../model/failure.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Result, Row } from "../model/result.ts";
-import { tellQuietly } from "../observability/event-bus.ts";
+import { callAndLog } from "../async/callback-errors.ts";
 import type { Lease } from "../pool/lease.ts";
 import { countReserved, type Permits } from "../pool/rules/permits.ts";
 import type { PoolerTest, ResetOutcome } from "../pool/session-reset/with-commit.ts";
@@ -254,11 +254,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.lease = lease;
     this.#permits = this.pool.permits;
     countReserved(this.#permits, 1);
-    lease.connection.onNotification = (notification) => {
-      for (const listener of this.listeners) tellQuietly(listener, notification);
+    const { warn } = this.client.runtime;
+    lease.connection.onNotification = (event) => {
+      for (const one of this.listeners) callAndLog(warn, "a notification listener", one, event);
     };
     lease.connection.onNotice = (notice) => {
-      for (const listener of this.noticeListeners) tellQuietly(listener, notice);
+      for (const one of this.noticeListeners) callAndLog(warn, "a notice listener", one, notice);
     };
     this.#stopWatching = watchLimits(this.scope, this.terms, endpoint, (loss, mayWait) => {
       if (mayWait && this.#isBusy) this.#dueLoss = loss;

@@ -8,7 +8,7 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row, ServerWarning } from "../../../src/model/result.ts";
 import type { Portal } from "../../../src/model/transfer.ts";
-import { ignoreErrors } from "../../shared/web/ignore-errors.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 import type { Connection, IdleSession, TransactionState } from "../../../src/ports/connector.ts";
 import type { BackendKey } from "../../shared/postgres/protocol/cancel-request.ts";
 import {
@@ -244,11 +244,11 @@ export class WebSocketSession implements IdleSession {
     const listeners = this.user?.listeners;
     if (message.name === "notification") {
       const { channel, payload, processId } = message;
-      ignoreErrors(() => listeners?.onNotification?.({ channel, payload, processId }));
+      quietly(() => listeners?.onNotification?.({ channel, payload, processId }));
     } else if (message.name === "notice") {
       const fields = fieldsOf(message);
       if (request !== undefined) request.warning = syncWaitWarning(fields) ?? request.warning;
-      ignoreErrors(() => listeners?.onNotice?.(noticeOf(fields)));
+      quietly(() => listeners?.onNotice?.(noticeOf(fields)));
     } else if (message.name === "parameterStatus") {
       const { parameterName: name, parameterValue: value } = message;
       if (this.#parts.parameters.get(name) === value) this.#changed.delete(name);

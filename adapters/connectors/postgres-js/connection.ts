@@ -51,7 +51,9 @@ import {
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
 import { isPreparable } from "../../shared/postgres/sql/preparable.ts";
-import { ignoreErrors } from "../../shared/web/ignore-errors.ts";
+import { quietly } from "../../../src/model/quietly.ts";
+import { callAndLog } from "../../../src/async/callback-errors.ts";
+import { warn } from "../../shared/runtimes/print.ts";
 
 /**
  * The most prepared statements per connection (the limit of the pooler Supavisor). postgres.js never closes a prepared
@@ -123,11 +125,11 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       onparameter: (name: string, value: string) => {
         reported.set(name, value);
         if (name === "DateStyle") this.#output.dateStyle = value;
-        ignoreErrors(() => target.options.onparameter?.(name, value));
+        callAndLog(warn, "onparameter", target.options.onparameter, name, value);
       },
       onnotice: (notice: postgres.Notice) => this.#handleNotice(notice),
       onnotify: (channel: string, payload: string, processId = 0) => {
-        ignoreErrors(() => this.onNotification?.({ channel, payload, processId }));
+        quietly(() => this.onNotification?.({ channel, payload, processId }));
       },
     });
     if (parts.onConnectEnded) followSocket(this.#instance, parts.onConnectEnded);
@@ -426,8 +428,8 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
     const notice = noticeOf(fieldsOf(fields));
     this.#warning = syncWaitWarning(fieldsOf(fields)) ?? this.#warning;
     const { onnotice } = this.#parts.target.options;
-    if (typeof onnotice === "function") ignoreErrors(() => onnotice(fields));
-    ignoreErrors(() => this.onNotice?.(notice));
+    if (typeof onnotice === "function") callAndLog(warn, "onnotice", onnotice, fields);
+    quietly(() => this.onNotice?.(notice));
   }
 
   #fail(failure: Failure): void {

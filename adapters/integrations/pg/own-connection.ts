@@ -21,8 +21,8 @@ import {
   refuseNativeLeak,
   type Reservation,
   type ReserveRequest,
-  tellQuietly,
 } from "../../../src/entries/native-session.ts";
+import { callAndLog } from "../../../src/async/callback-errors.ts";
 import type { CloseReason } from "../../../src/model/connection-event.ts";
 import type { Notice, Notification } from "../../../src/ports/connector.ts";
 import { hasEffects } from "../../../src/statement/session/code.ts";
@@ -116,7 +116,9 @@ export class OwnConnection extends LeaseOwner {
     this.#client = client;
     this.#noticed = inSession(group.session.client, listener.noticed.bind(listener));
     const notified = inSession(group.session.client, listener.notified.bind(listener));
-    this.#notified = (notification) => tellQuietly(notified, notification);
+    const { warn } = group.session.client.runtime;
+    this.#notified = (notification) =>
+      callAndLog(warn, "a notification listener", notified, notification);
   }
 
   /** Whether health checks must avoid the connection: their timeout would close it, and end a lock that a function took. */

@@ -30,6 +30,10 @@ export class Room extends DurableObject {
     });
   }
 
+  async fail(channel: string): Promise<void> {
+    await db.listen(channel, () => Promise.reject(new Error("in a room")));
+  }
+
   seen(): Promise<string> {
     return Promise.resolve(this.#seen.join());
   }
@@ -40,7 +44,7 @@ export class Room extends DurableObject {
 }
 
 async function answer(action: string, channel: string): Promise<string | void> {
-  if (action === "join" || action === "seen" || action === "leave") {
+  if (action === "join" || action === "fail" || action === "seen" || action === "leave") {
     return await env.Room.getByName("room")[action](channel);
   }
   const client = clients[action as keyof typeof clients];

@@ -46,7 +46,9 @@ import { parameterProblem, textProblem } from "../../../shared/postgres/protocol
 import { TypeMap } from "../../../shared/postgres/types/type-map.ts";
 import type { UserDefinedTypes } from "../../../shared/postgres/types/user-defined-types.ts";
 import type { LoginQuery } from "../connection/login-queries.ts";
-import { ignoreErrors } from "../../../shared/web/ignore-errors.ts";
+import { quietly } from "../../../../src/model/quietly.ts";
+import { callAndLog } from "../../../../src/async/callback-errors.ts";
+import { warn } from "../../../shared/runtimes/print.ts";
 import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
 import { RowDecoders } from "../../../shared/postgres/types/row-decoder.ts";
@@ -109,10 +111,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       decoders: new RowDecoders({ types, ownTypes, transform: target.transform }),
       listener: {
         notice: (fields) => {
-          ignoreErrors(target.onNotice, fields);
-          ignoreErrors(this.onNotice, noticeOf(fields));
+          callAndLog(warn, "onNotice", target.onNotice, fields);
+          quietly(() => this.onNotice?.(noticeOf(fields)));
         },
-        notification: (notification) => ignoreErrors(this.onNotification, notification),
+        notification: (notification) => quietly(() => this.onNotification?.(notification)),
         deallocated: () => this.#sender.cache.clear(),
         ended: (wasIdle, isByClient) => {
           // After an unexpected disconnect, the address may lead to another database with other type OIDs.

@@ -6,12 +6,13 @@
  */
 
 import { type ReservedConnection, UsageError } from "../../../../mod.ts";
-import { quietly } from "../../../../src/model/quietly.ts";
+import { callAndLog } from "../../../../src/async/callback-errors.ts";
 import type {
   ConnectionListener,
   Pipeline,
 } from "../../../connectors/postgres/connection/statements/statement-watcher.ts";
 import { sessionOf } from "../../../shared/query-builders/session.ts";
+import { warn } from "../../../shared/runtimes/print.ts";
 import type { Config } from "./options/config.ts";
 
 interface Callbacks {
@@ -56,7 +57,7 @@ export class Connections implements ConnectionListener {
     const { connection: id } = placeOf(pipeline);
     socket.on("close", () => {
       const { code, message } = pipeline.endedBy ?? {};
-      quietly(() => onclose(id, Object.assign(new Error(message), { code })));
+      callAndLog(warn, "onclose", onclose, id, Object.assign(new Error(message), { code }));
     });
   }
 
@@ -82,6 +83,6 @@ export class Connections implements ConnectionListener {
   readonly #noteReport = (name: string, value: string): void => {
     if (this.parameters[name] === value) return;
     this.parameters[name] = value;
-    quietly(() => this.#callbacks.onparameter?.(name, value));
+    callAndLog(warn, "onparameter", this.#callbacks.onparameter, name, value);
   };
 }

@@ -168,7 +168,7 @@ export interface PostgresOptions {
   readonly transform?: TransformOption;
   /** Run-time settings sent at login, for example `{ search_path: "app" }`. */
   readonly connection?: Readonly<Record<string, string | number | boolean>>;
-  /** Receives the server's notices, which are dropped otherwise. Its exceptions are ignored. */
+  /** Receives the server's notices, which are dropped otherwise. Its errors are logged. */
   readonly onNotice?: (notice: PostgresNotice) => void;
 }
 

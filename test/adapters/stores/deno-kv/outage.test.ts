@@ -159,7 +159,7 @@ describe("on a simulated KV", () => {
 
   test("stores without `kv` open the default database once, also while that takes long", async () => {
     const opening = Promise.withResolvers<DenoKv>();
-    const openKv = vi.fn(() => opening.promise);
+    const openKv = vi.fn<() => Promise<DenoKv>>(() => opening.promise);
     vi.stubGlobal("Deno", { openKv });
     for (let i = 0; i < 3; i++) await timeOut((terms) => [denoKvStore().sync(SOME, terms)]);
     opening.resolve(lazyKv());
