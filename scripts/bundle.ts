@@ -21,7 +21,7 @@ import {
 import { parseSync } from "rolldown/utils";
 import { entries } from "./api.ts";
 import { BUN_PRAGMA } from "./bundling/bun-pragma.ts";
-import { addCompileHints, readHints } from "./bundling/compile-hints.ts";
+import { readHints, rewriteFunctions } from "./bundling/compile-hints.ts";
 import { LINE_BREAKS } from "./bundling/line-breaks.ts";
 import { addPureAnnotations } from "./bundling/pure-annotations.ts";
 import { REQUIRE_WRAPPERS } from "./bundling/require-wrappers.ts";
@@ -116,7 +116,7 @@ function annotations(folder: string): Plugin {
       const text = new RolldownMagicString(code);
       const { program } = parseSync(id, code);
       addPureAnnotations(text, program);
-      addCompileHints(text, program, hints.get(pathIn(folder, id).replace(/\.js$/, ".ts")) ?? []);
+      rewriteFunctions(text, program, hints.get(pathIn(folder, id).replace(/\.js$/, ".ts")) ?? []);
       return { code: text.toString(), map: text.generateMap({ hires: "boundary" }).toString() };
     },
   };

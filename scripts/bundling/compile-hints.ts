@@ -27,22 +27,40 @@ export function readHints(): ReadonlyMap<string, readonly string[]> {
 }
 
 /**
- * Turns the named declarations into `const name = (function name() {})`, at the top of the module. That is as early
- * as hoisting, because no module is in an import circle. Bun's stack traces need the second name.
+ * Turns the named declarations into `const name = (function name() {})`. Bun's stack traces need the second name. Of
+ * the others, those that only return an expression become arrow functions, which no minifier may do for an application
+ * because it cannot know that they are never constructed.
+ *
+ * Both go to the top of the module. That is as early as hoisting, because no module is in an import circle.
  */
-export function addCompileHints(
+export function rewriteFunctions(
   text: RolldownMagicString,
   program: ESTree.Program,
-  names: readonly string[],
+  hinted: readonly string[],
 ): void {
   let top: number | undefined;
   for (const statement of program.body) {
     const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
-    if (node?.type !== "FunctionDeclaration" || !node.id || !names.includes(node.id.name)) {
+    const { id, body } = node?.type === "FunctionDeclaration" ? node : {};
+    if (node?.type !== "FunctionDeclaration" || !id || !body) {
       top ??= statement.start;
       continue;
     }
-    text.prependRight(node.start, `const ${node.id.name} = (`).appendLeft(node.end, ");\n");
+    if (hinted.includes(id.name)) {
+      text.prependRight(node.start, `const ${id.name} = (`).appendLeft(node.end, ");\n");
+    } else if (isExpression(node, text.original.slice(node.start, node.end))) {
+      const head = text.original.slice(id.end, body.start).trimEnd();
+      text.overwrite(node.start, id.end, `const ${id.name} = ${node.async ? "async " : ""}`)
+        .appendLeft(id.end + head.length, " =>").appendLeft(node.end, ";\n");
+    } else {
+      top ??= statement.start;
+      continue;
+    }
     if (top !== undefined) text.move(statement.start, statement.end, top);
   }
+}
+
+function isExpression({ body, generator }: ESTree.Function, source: string): boolean {
+  return !generator && body?.body[0]?.type === "ReturnStatement" &&
+    !/\b(this|arguments)\b/.test(source);
 }

@@ -3,13 +3,13 @@
  * prints the line that threw it, which would otherwise be most of the file.
  *
  * Function declarations, which are hoisted anyway, go to the end. An application's minifier then joins all constants
- * into one statement. Constants with a literal value go to the top, the only place where esbuild inlines them.
+ * into one statement.
  *
  * @module
  */
 
 import { type Plugin, RolldownMagicString } from "rolldown";
-import { type ESTree, parseSync, Visitor } from "rolldown/utils";
+import { parseSync, Visitor } from "rolldown/utils";
 
 /** The minifier has no limit for lines, but keeps a legal comment with its line break. */
 const MARK = "//! line break\n";
@@ -21,11 +21,8 @@ export const LINE_BREAKS: Plugin = {
     const { program } = parseSync(fileName, code);
     const breakAt = (at: number): void => void text.appendLeft(at, `\n${MARK}`);
     for (const { end } of program.body) breakAt(end);
-    const top = program.body.find((node) => !isLiteralConstant(node))?.start ?? 0;
-    for (const node of program.body) {
-      const { type, start, end } = node;
+    for (const { type, start, end } of program.body) {
       if (type === "FunctionDeclaration" && end < code.length) text.move(start, end, code.length);
-      else if (start > top && isLiteralConstant(node)) text.move(start, end, top);
     }
     new Visitor({ ThrowStatement: ({ start, end }) => [start, end].forEach(breakAt) }).visit(
       program,
@@ -39,8 +36,3 @@ export const LINE_BREAKS: Plugin = {
     }
   },
 };
-
-function isLiteralConstant(node: ESTree.Node): boolean {
-  return node.type === "VariableDeclaration" && node.kind === "const" &&
-    node.declarations.every(({ init }) => init?.type === "Literal" && !("regex" in init));
-}
