@@ -9,6 +9,7 @@ import type { Trace } from "../ports/trace.ts";
 import { MAX_SHOWN, withoutLiterals } from "../statement/summary.ts";
 import { tellQuietly } from "./event-bus.ts";
 import type { ClientTracer } from "./state.ts";
+import { escapeControls } from "../model/escape-controls.ts";
 import { quietly } from "../model/quietly.ts";
 
 /** The options of the query log. */
@@ -144,11 +145,7 @@ function lineOf(query: Omit<LoggedQuery, "message">, hasLiterals: boolean): stri
   const shown = params.slice(0, MAX_VALUES).map((value) => quietly(() => textOf(value)) ?? "?");
   if (params.length > MAX_VALUES) shown.push("…");
   if (params.length > 0) line += ` -- [${shown.join(", ")}]`;
-  // Line breaks, a terminal's escapes, and the marks that reverse the direction of a text.
-  return line.replace(
-    /[^ -~\xa0-\u2027\u202f-\u2065\u206a-\uffff]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return escapeControls(line);
 }
 
 function textOf(value: unknown): string {

@@ -9,7 +9,7 @@ import type { Subcommand } from "./args.ts";
 import type { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT, type ExitCode, usageError } from "./exit-code.ts";
 import { milliseconds, type StatsResponse } from "./status-table.ts";
-import { print, printDiagnostic, promptYesNo } from "./terminal.ts";
+import { print, printDiagnostic, printJson, promptYesNo } from "./terminal.ts";
 import { escapeControls } from "./text.ts";
 
 /** Takes an endpoint out of rotation (`isolate`), or puts it back (`release`). */
@@ -23,7 +23,7 @@ export async function isolateOrRelease(
   });
   // The route guarantees this type.
   const body = await response.json() as IsolationResult & { readonly endpoint: EndpointStats };
-  if (json) print(JSON.stringify(body));
+  if (json) printJson(body);
   else if (name === "release") {
     print(`${escapeControls(id)} is released: it can receive calls again`);
   } else print(`${escapeControls(id)} is isolated: it receives no calls until it is released`);
@@ -33,7 +33,7 @@ export async function isolateOrRelease(
     );
   }
   if (name === "isolate" && body.endpoint.role === "primary") {
-    printDiagnostic(`${escapeControls(id)} is the primary: writes fail until it is released`);
+    printDiagnostic(`${id} is the primary: writes fail until it is released`);
   }
   return EXIT.success;
 }
@@ -53,7 +53,7 @@ export async function failOver(
   const stats = await (await api.request("/stats")).json() as StatsResponse; // the route guarantees this type
   const from = given ?? rivalOf(stats, to) ?? primaryOf(stats);
   if (from === to) {
-    throw new CommandError(EXIT.failure, `${escapeControls(to)} is already the primary`);
+    throw new CommandError(EXIT.failure, `${to} is already the primary`);
   }
   const plan = planOf(findEndpoint(stats, from), findEndpoint(stats, to));
   if (!isConfirmed) {
@@ -69,7 +69,7 @@ export async function failOver(
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
   const report = await response.json() as FailoverReport; // the route guarantees this type
-  if (json) print(JSON.stringify(report));
+  if (json) printJson(report);
   else print(reportOf(report));
   return EXIT.success;
 }
@@ -87,16 +87,16 @@ function primaryOf({ primary, endpoints }: StatsResponse): string {
 function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
   const found = endpoints.find((endpoint) => endpoint.id === id);
   if (found !== undefined) return found;
-  const known = endpoints.map((endpoint) => escapeControls(endpoint.id)).join(", ");
+  const known = endpoints.map((endpoint) => endpoint.id).join(", ");
   throw new CommandError(
     EXIT.failure,
-    `There is no endpoint "${escapeControls(id)}". Endpoints: ${known}`,
+    `There is no endpoint "${id}". Endpoints: ${known}`,
   );
 }
 
 /** Describes the switchover or failover, and its risk of data loss, for the confirmation prompt. */
 export function planOf(from: EndpointStats, to: EndpointStats): string {
-  const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
+  const [old, next] = [from.id, to.id];
   const areRivals = from.health === "alive" && (to.disputed || from.role === "outdated");
   if (areRivals || to.role === "outdated" || to.role === "foreign") {
     return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;

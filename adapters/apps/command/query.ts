@@ -9,8 +9,8 @@ import type { ResultBody } from "../../shared/api-format/statement.ts";
 import type { ApiClient } from "./api-client.ts";
 import { EXIT, type ExitCode } from "./exit-code.ts";
 import { milliseconds } from "./status-table.ts";
-import { currentTerminal, print, printDiagnostic } from "./terminal.ts";
-import { escapeControls, table, type TableCell } from "./text.ts";
+import { currentTerminal, print, printDiagnostic, printJson } from "./terminal.ts";
+import { table, type TableCell } from "./text.ts";
 
 /** Prints the rows to stdout, and the row count, endpoint and duration to stderr. */
 export async function runQuery(
@@ -23,7 +23,7 @@ export async function runQuery(
   const response = await api.request("/query", { method: "POST", body });
   const result = await response.json() as ResultBody; // the route guarantees this type
   if (json) {
-    print(JSON.stringify(result));
+    printJson(result);
     return EXIT.success;
   }
   const { kind, rows, fields, rowsAffected, servedBy, elapsedMs } = result;
@@ -34,7 +34,7 @@ export async function runQuery(
   }
   const count = kind === "rows" ? rows.length : rowsAffected;
   const summary = `${count} ${count === 1 ? "row" : "rows"}${kind === "rows" ? "" : " affected"}`;
-  printDiagnostic(`${summary}, ${escapeControls(servedBy)}, ${milliseconds(elapsedMs)}`);
+  printDiagnostic(`${summary}, ${servedBy}, ${milliseconds(elapsedMs)}`);
   return EXIT.success;
 }
 

@@ -17,10 +17,10 @@ import {
   currentTerminal,
   print,
   printDiagnostic,
+  printJson,
   tokenFrom,
   urlFrom,
 } from "./terminal.ts";
-import { escapeControls } from "./text.ts";
 import { printNewToken } from "./token.ts";
 import { watch } from "./watch.ts";
 
@@ -34,7 +34,7 @@ export async function run(args: readonly string[]): Promise<ExitCode> {
       : new CommandError(EXIT.failure, String(error));
     if (args.includes("--json")) {
       printDiagnostic(JSON.stringify({ error: failure.problem ?? { message: failure.message } }));
-    } else printDiagnostic(`holdfast: ${escapeControls(failure.message)}`);
+    } else printDiagnostic(`holdfast: ${failure.message}`);
     return failure.exitCode;
   }
 }
@@ -77,16 +77,15 @@ async function dispatch({ subcommand, url, tokenFile, json }: CommandLine): Prom
 }
 
 async function printStatus(api: ApiClient, json: boolean): Promise<ExitCode> {
-  const read = async (): Promise<[string, StatsResponse]> => {
-    const text = await (await api.request("/stats")).text();
-    return [text, JSON.parse(text) as StatsResponse]; // the route guarantees this type
-  };
-  let [text, stats] = await read();
+  // The route guarantees this type.
+  const read = async () => await (await api.request("/stats")).json() as StatsResponse;
+  let stats = await read();
   if (stats.endpoints.every(({ role }) => role === "unknown")) {
     // Before its first call a client knows no role. `/ready` asks the servers; if it fails, the statistics show why.
     await api.request("/ready").then((response) => response.text(), () => {});
-    [text, stats] = await read();
+    stats = await read();
   }
-  print(json ? text : statusText(stats, currentTerminal()));
+  if (json) printJson(stats);
+  else print(statusText(stats, currentTerminal()));
   return isHealthy(stats) ? EXIT.success : EXIT.failure;
 }

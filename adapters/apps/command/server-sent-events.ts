@@ -39,7 +39,8 @@ export async function* readEvents(
 function fieldsOf(block: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of block.split(/\r?\n/)) {
-    const [, name = "", value = ""] = /^([^:]+)(?:: ?(.*))?$/.exec(line) ?? [];
+    // JSON may contain U+2028 and U+2029, which a dot matches only with the flag `s`.
+    const [, name = "", value = ""] = /^([^:]+)(?:: ?(.*))?$/s.exec(line) ?? [];
     if (name === "") continue;
     const before = fields.get(name);
     fields.set(name, before === undefined ? value : `${before}\n${value}`);

@@ -9,16 +9,21 @@ import process from "node:process";
 import { createInterface } from "node:readline/promises";
 import { EnvFiles } from "./env-files.ts";
 import { usageError } from "./exit-code.ts";
-import type { Terminal } from "./text.ts";
+import { escapeControls, type Terminal } from "./text.ts";
 
 /** Prints a result to stdout. */
 export function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Prints a diagnostic to stderr, so that stdout contains only results. */
+/** Prints a result as one line of JSON. `JSON.stringify` alone escapes only the controls below U+0020. */
+export function printJson(value: unknown): void {
+  print(escapeControls(JSON.stringify(value)));
+}
+
+/** Prints a diagnostic as one line to stderr, so that stdout contains only results. */
 export function printDiagnostic(text: string): void {
-  process.stderr.write(`${text}\n`);
+  process.stderr.write(`${escapeControls(text)}\n`);
 }
 
 /** Whether stdout is a terminal. */

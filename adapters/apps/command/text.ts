@@ -4,6 +4,10 @@
  * @module
  */
 
+import { escapeControls } from "../../../src/model/escape-controls.ts";
+
+export { escapeControls };
+
 /** An ANSI text colour or intensity. */
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow";
 
@@ -16,18 +20,6 @@ export interface Terminal {
   /** The number of rows; `Infinity` if the output is not a terminal. */
   readonly height: number;
   readonly hasColours: boolean;
-}
-
-/**
- * Escapes control characters and bidirectional marks, so that untrusted text (a column value, an endpoint's name)
- * cannot manipulate the terminal.
- */
-export function escapeControls(text: string): string {
-  return text.replaceAll(/\p{Cc}|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu, (character) => {
-    if (character === "\n") return "\\n";
-    if (character === "\t") return "\\t";
-    return `\\u${(character.codePointAt(0) ?? 0).toString(16).padStart(4, "0")}`;
-  });
 }
 
 /** A table cell with its style. */

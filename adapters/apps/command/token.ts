@@ -6,13 +6,13 @@
 
 import { hashToken, newToken } from "../http/access/tokens.ts";
 import { EXIT, type ExitCode } from "./exit-code.ts";
-import { print, printDiagnostic } from "./terminal.ts";
+import { print, printDiagnostic, printJson } from "./terminal.ts";
 
 /** Prints a random token and its hash. Neither is stored. */
 export async function printNewToken(json: boolean): Promise<ExitCode> {
   const token = newToken();
   const hash = await hashToken(token);
-  if (json) print(JSON.stringify({ token, hash }));
+  if (json) printJson({ token, hash });
   else {
     print(`token  ${token}`);
     print(`hash   ${hash}`);

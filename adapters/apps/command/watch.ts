@@ -87,7 +87,7 @@ function linePrinter(json: boolean): (frame: ServerSentEvent) => void {
   return ({ event, data }) => {
     if (event === "stats") isHistory = false;
     else if (!isHistory) {
-      const line = json ? data : lineOf(JSON.parse(data) as EventPayload);
+      const line = json ? escapeControls(data) : lineOf(JSON.parse(data) as EventPayload);
       if (line !== undefined) print(line);
     }
   };
@@ -123,5 +123,5 @@ function lineOf({ at, event, audit }: EventPayload): string | undefined {
     );
   }
   if (event === undefined || levelOf(event) === "debug") return undefined;
-  return escapeControls(`${time} ${sentenceOf(event)}`);
+  return `${time} ${sentenceOf(event)}`;
 }

@@ -30,6 +30,7 @@ import { addStatements } from "./routes/statements.ts";
 import { addTransaction } from "./routes/transaction.ts";
 import { addSql } from "./sql/route.ts";
 import { ArrayCatalog } from "../../shared/api-format/array-types.ts";
+import { printableError } from "./printable-error.ts";
 
 /**
  * Creates the HTTP API for a client, as a Hono app. Mount it with `app.route("/db", holdfastApp(db, …))`, or serve it
@@ -91,5 +92,5 @@ function errorResponse(error: unknown, report: (error: unknown) => void): Respon
 
 function toConsole(error: unknown): void {
   const log: Pick<Console, "error"> = console;
-  log.error(error);
+  log.error(printableError(error));
 }

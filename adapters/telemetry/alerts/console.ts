@@ -4,6 +4,7 @@
  * @module
  */
 
+import { escapeControls } from "../../../src/model/escape-controls.ts";
 import type { Alert, AlertSink } from "../../../src/ports/observer.ts";
 
 /** The options of {@link toConsole}. */
@@ -40,9 +41,8 @@ export function toConsole(options: ConsoleOptions = {}): AlertSink {
 }
 
 function formatAlert(prefix: string, { says, rule, value, threshold }: Alert): string {
-  return `${prefix}: ${says} (${rule}: ${formatNumber(value)}, threshold ${
-    formatNumber(threshold)
-  })`;
+  const measured = `${formatNumber(value)}, threshold ${formatNumber(threshold)}`;
+  return escapeControls(`${prefix}: ${says} (${rule}: ${measured})`);
 }
 
 /** Rounds to three significant digits (0.333), or to an integer from 100 upwards (1342). */

@@ -5,9 +5,17 @@
  */
 
 import type { HoldfastEvent } from "../../../mod.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
 
-/** Describes an event in one sentence with no final full stop. The sentence contains no URL, parameter or SQL text. */
+/**
+ * Describes an event in one sentence with no final full stop. The sentence contains no URL, parameter or SQL text, and
+ * its control characters are escaped.
+ */
 export function sentenceOf(event: HoldfastEvent): string {
+  return escapeControls(describe(event));
+}
+
+function describe(event: HoldfastEvent): string {
   switch (event.type) {
     case "circuit":
       return `The circuit of ${event.endpoint} is ${CIRCUIT_PHRASES[event.to]}: ${event.because}`;

@@ -5,6 +5,7 @@
  */
 
 import type { HoldfastEvent, Observer } from "../../../mod.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
 import { isAtLeast, levelOf, type LogLevel } from "./level.ts";
 import { withoutRepeats } from "./repeats.ts";
 import { sentenceOf } from "./event-message.ts";
@@ -30,8 +31,8 @@ export interface LogOptions {
 
 /** The fields common to all log lines. Each line also has its event's fields, such as `endpoint` and `because`. */
 export interface LogLine {
-  /** When the line was written, in ISO 8601. */
-  readonly time: string;
+  /** When the line was written, in ISO 8601. Absent in a Worker's global scope, which has no clock. */
+  readonly time?: string;
   /** The event's severity. */
   readonly level: LogLevel;
   /** The event's type. */
@@ -60,15 +61,19 @@ export function toLog(options: LogOptions = {}): Observer {
 
 function formatLine(event: HoldfastEvent, level: LogLevel, times: number): string {
   const { type, ...fields } = event;
+  // In a Worker's global scope `Date.now()` is 0.
+  const now = epochMs();
   const line: LogLine = {
-    time: new Date(epochMs()).toISOString(),
+    ...(now === 0 ? {} : { time: new Date(now).toISOString() }),
     level,
     event: type,
     message: sentenceOf(event) + (times === 0 ? "" : ` (and ${times} more like it)`),
     ...(times === 0 ? {} : { repeated: times }),
   };
   // Omit `at`: it is a value of the monotonic clock, which has no meaning outside this process.
-  return JSON.stringify({ ...line, ...fields, at: undefined });
+  const json = JSON.stringify({ ...line, ...fields, at: undefined });
+  // `JSON.stringify` escapes only the controls below U+0020.
+  return escapeControls(json);
 }
 
 function toConsole(line: string, level: LogLevel): void {

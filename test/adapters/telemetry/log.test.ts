@@ -1,7 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
-import { type LogLine, type LogOptions, toLog } from "../../../adapters/telemetry/log/mod.ts";
+import {
+  type LogLine,
+  type LogOptions,
+  sentenceOf,
+  toLog,
+} from "../../../adapters/telemetry/log/mod.ts";
 import { createHoldfast, type HoldfastEvent } from "../../../mod.ts";
+import { CONTROLS, PRINTABLE } from "../../support/controls.ts";
 
 /** What was written, read again. */
 function logged(
@@ -32,6 +38,16 @@ describe("toLog()", () => {
       to: "down",
       because: "3 probes failed",
     });
+  });
+
+  test("escapes control characters in the line and in its message, and keeps the fields' values", () => {
+    const [endpoint, because] = [CONTROLS, CONTROLS];
+    const event = { type: "health", at: 1, endpoint, from: "alive", to: "down", because } as const;
+    let text = "";
+    toLog({ write: (line) => text = line })(event);
+    expect(text).toMatch(PRINTABLE);
+    expect(JSON.parse(text)).toMatchObject({ endpoint, because, message: sentenceOf(event) });
+    expect(sentenceOf(event)).toMatch(PRINTABLE);
   });
 
   test("omits events below the configured level", () => {

@@ -34,8 +34,10 @@ export default {
   ): Promise<Response> {
     const session = db.session({ ctx });
     await session.transaction((tx) => tx.query("select a from t"));
+    db.addEndpoint({ id: "b", role: "replica", connector: scripted({ role: "replica" }) });
     return Response.json({
-      spans: spans.getFinishedSpans().map(({ name, attributes }) => ({ name, attributes })),
+      spans: spans.getFinishedSpans()
+        .map(({ name, attributes, startTime }) => ({ name, attributes, second: startTime[0] })),
       metrics: prometheusText(db.stats()),
       lines,
     });

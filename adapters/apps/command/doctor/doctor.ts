@@ -6,8 +6,7 @@
 
 import { DEV_VARS, EnvFiles, type Variable } from "../env-files.ts";
 import { EXIT, type ExitCode, usageError } from "../exit-code.ts";
-import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
-import { escapeControls } from "../text.ts";
+import { currentTerminal, print, printDiagnostic, printJson } from "../terminal.ts";
 import { findingsOf } from "./checks/all.ts";
 import type { Application, InspectedServer, Inspection } from "./facts.ts";
 import type { DoctorFinding, RenderedFinding } from "./finding.ts";
@@ -49,11 +48,8 @@ export async function runDoctor(args: DoctorArguments, json: boolean): Promise<E
     printDiagnostic(`Using ${name} from ${source}`);
   }
   const { inspections, findings, exitCode } = await diagnose(urls, args.application, unchecked);
-  print(
-    json
-      ? escapeControls(JSON.stringify({ servers: inspections.map(toJson), findings, sources }))
-      : reportOf(inspections, findings, currentTerminal()),
-  );
+  if (json) printJson({ servers: inspections.map(toJson), findings, sources });
+  else print(reportOf(inspections, findings, currentTerminal()));
   return exitCode;
 }
 

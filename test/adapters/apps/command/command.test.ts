@@ -15,6 +15,7 @@ import {
 } from "../../../support/cluster/mod.ts";
 import { type HttpApiFixture, startHttpApi } from "../http/fixture.ts";
 import { type Environment, run, served, start, startInTerminal, whyNoTerminal } from "./process.ts";
+import { CONTROLS, PRINTABLE } from "../../../support/controls.ts";
 import { WORDING } from "../../../support/wording.ts";
 
 const missing = whyNoCluster();
@@ -58,6 +59,37 @@ describe("npx holdfast, argument handling", () => {
     expect(code).toBe(0);
     expect(token).toMatch(/^hf_[\w-]{43}$/);
     expect(await hashToken(token)).toBe(hash);
+  });
+});
+
+describe("npx holdfast --json escapes control characters, and keeps the value", () => {
+  const value = { endpoints: [{ id: CONTROLS, role: "primary" }], endpoint: {}, total: {} };
+  const problem = { error: { code: "QUERY", message: CONTROLS, executed: "no" } };
+  const events = `event: stats\ndata: {}\n\nevent: health\ndata: ${JSON.stringify(value)}\n\n`;
+  const app = new Hono()
+    .get("/events", (c) => c.body(events, 200, { "content-type": "text/event-stream" }))
+    .post("/endpoints/wrong/isolate", (c) => c.json(problem, 400))
+    .all("*", (c) => c.json(value));
+
+  test.each([
+    ["status", value],
+    ["query select", value],
+    ["release a", value],
+    ["watch", value],
+    ["isolate wrong", problem],
+  ])("%s", async (args, expected) => {
+    const api = await served(app);
+    onTestFinished(() => api.close());
+    const env = { HOLDFAST_URL: api.url, HOLDFAST_TOKEN: "x" };
+    const running = start([...args.split(" "), "--json"], env);
+    if (args === "watch") {
+      await until(() => running.stdout().includes("\n"), { what: "an event" });
+      running.child.kill();
+    }
+    const { stdout, stderr } = await running.ended;
+    const [line = ""] = (stdout || stderr).split("\n");
+    expect(line).toMatch(PRINTABLE);
+    expect(JSON.parse(line)).toEqual(expected);
   });
 });
 

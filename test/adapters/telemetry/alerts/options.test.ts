@@ -3,6 +3,7 @@ import { toConsole, webhook } from "../../../../adapters/telemetry/alerts/mod.ts
 import { OptionError } from "../../../../src/errors.ts";
 import { ALERT, never } from "./runtime.ts";
 import { SECRET } from "./receiver.ts";
+import { CONTROLS, PRINTABLE } from "../../../support/controls.ts";
 import { problemsOf } from "../../../support/problems.ts";
 
 /** The paths that are refused; the whole error must hold nothing of what was given. */
@@ -90,6 +91,13 @@ describe("webhook() options", () => {
 });
 
 describe("toConsole()", () => {
+  test("escapes control characters", async () => {
+    const lines: string[] = [], log = (line: string) => lines.push(line);
+    const sink = toConsole({ console: { error: log, info: log } });
+    await sink({ ...ALERT, rule: CONTROLS, says: CONTROLS }, never());
+    expect(lines).toEqual([expect.stringMatching(PRINTABLE)]);
+  });
+
   test("logs a firing alert as an error and a resolved alert as info", async () => {
     const lines: string[] = [];
     const sink = toConsole({
