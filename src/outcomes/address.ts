@@ -27,7 +27,8 @@ export function withoutAddresses(message: string): string {
 
 /** The server's `host:port`, or the name of its binding. In an invalid URL, a part of the password may pass for the host. */
 export function addressOf({ serverAddress, problems = [] }: Connector): string | undefined {
-  return problems.length > 0 ? undefined : serverAddress?.hosts.map(hostAndPort).join();
+  if (problems.length > 0 || serverAddress?.urls?.length === 0) return undefined;
+  return serverAddress?.hosts.map(hostAndPort).join();
 }
 
 function hostAndPort(address: string): string {

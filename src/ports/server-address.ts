@@ -8,7 +8,7 @@
 export interface ServerAddress {
   /** Each as `host:port`, or the origin of an HTTP API. */
   readonly hosts: readonly string[];
-  /** The proxies through which the hosts are reached. Errors name their host and port. */
+  /** The proxies through which the hosts are reached. Errors name their host and port. Empty: no host may be shown. */
   readonly urls?: readonly string[];
   readonly database?: string | undefined;
   /** Counts only as far as it selects the server or the database. So does the startup parameter `options`. */

@@ -4,13 +4,27 @@
  * @module
  */
 
-import type { BatchObservableResult, Observable } from "@opentelemetry/api";
+import type { BatchObservableResult, Meter } from "@opentelemetry/api";
 import type { Holdfast } from "../../../mod.ts";
 import { meterOf, type PoolMeterOptions } from "./options.ts";
+import { isClosed, type MeteredClient, type NamedPool, namePools } from "./pool-names.ts";
+
+/** One call of `meterPools`. */
+interface Registration {
+  readonly db: MeteredClient;
+}
+
+/** A provider has one meter for a scope. Its clients report together, so that their pools' names can differ. */
+const registered = new WeakMap<Meter, Set<Registration>>();
+
+const NO_POOL = { idle: 0, inUse: 0, limit: 0, waiting: 0 };
 
 /**
  * Reports `db.client.connection.count`, `.max` and `.pending_requests` for each endpoint's connection pool whenever
- * metrics are collected. The pool name attribute is the endpoint's id.
+ * metrics are collected, until the client is closed.
+ *
+ * A pool's name is `host:port/database`, or the endpoint's id if the address is unknown. A second pool with the same
+ * name gets `#2` after it. The attribute `holdfast.endpoint` has the id.
  *
  * @returns a function that stops the reporting
  */
@@ -19,6 +33,19 @@ export function meterPools(
   options: PoolMeterOptions = {},
 ): () => void {
   const meter = meterOf(options);
+  const registrations = registered.get(meter) ?? startReporting(meter);
+  // Without a provider that collects, nothing else would release the closed clients.
+  removeClosed(registrations);
+  const registration = { db };
+  registrations.add(registration);
+  return () => void registrations.delete(registration);
+}
+
+function removeClosed(registrations: Set<Registration>): void {
+  for (const one of registrations) if (isClosed(one.db)) registrations.delete(one);
+}
+
+function startReporting(meter: Meter): Set<Registration> {
   const count = meter.createObservableUpDownCounter("db.client.connection.count", {
     description: "The number of connections that are currently in the state of the attribute.",
     unit: "{connection}",
@@ -31,16 +58,24 @@ export function meterPools(
     description: "The number of pending requests for an open connection.",
     unit: "{request}",
   });
-  const observe = (result: BatchObservableResult): void => {
-    for (const { id, pool } of db.stats().endpoints) {
-      const name = { "db.client.connection.pool.name": id };
-      result.observe(count, pool.idle, { ...name, "db.client.connection.state": "idle" });
-      result.observe(count, pool.inUse, { ...name, "db.client.connection.state": "used" });
-      result.observe(max, pool.limit, name);
-      result.observe(pending, pool.waiting, name);
-    }
-  };
-  const instruments: Observable[] = [count, max, pending];
-  meter.addBatchObservableCallback(observe, instruments);
-  return () => meter.removeBatchObservableCallback(observe, instruments);
+  const registrations = new Set<Registration>();
+  let pools: readonly NamedPool[] = [];
+  meter.addBatchObservableCallback((result: BatchObservableResult) => {
+    const observe = ({ name, endpoint }: NamedPool, pool: typeof NO_POOL): void => {
+      const names = { "db.client.connection.pool.name": name, "holdfast.endpoint": endpoint.id };
+      result.observe(count, pool.idle, { ...names, "db.client.connection.state": "idle" });
+      result.observe(count, pool.inUse, { ...names, "db.client.connection.state": "used" });
+      result.observe(max, pool.limit, names);
+      result.observe(pending, pool.waiting, names);
+    };
+    removeClosed(registrations);
+    const before = pools;
+    pools = namePools([...new Set([...registrations].map(({ db }) => db))], before);
+    for (const one of pools) observe(one, one.endpoint.pool);
+    // The SDK goes on exporting the last value of a series that is no longer observed (its `TemporalMetricProcessor`).
+    const idByName = new Map(pools.map(({ name, endpoint }) => [name, endpoint.id]));
+    for (const one of before) if (idByName.get(one.name) !== one.endpoint.id) observe(one, NO_POOL);
+  }, [count, max, pending]);
+  registered.set(meter, registrations);
+  return registrations;
 }

@@ -251,6 +251,7 @@ describe("meterPools()", () => {
         value: 1,
         attributes: {
           "db.client.connection.pool.name": "a",
+          "holdfast.endpoint": "a",
           "db.client.connection.state": "idle",
         },
       }),

@@ -6,6 +6,7 @@ import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import { holdfastApp } from "../../../adapters/apps/http/mod.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { type Connector, createHoldfast } from "../../../mod.ts";
 
 function clientOf(real: Connector) {
@@ -19,6 +20,7 @@ test.each([
   ["ep-a.neon.example:5432", neon("postgres://app:s3cret@ep-a.neon.example/shop")],
   ["psdb.example:443", planetscale("mysql://s3cret:s3cret@psdb.example/shop")],
   [undefined, postgres("postgres://app:s3cret@s3cret.hyperdrive.local:5432/shop")],
+  [undefined, postgresJs("postgres://app:a@s3cret/b@db.example/shop")],
 ])("the address is %s", async (address, connector) => {
   await using db = clientOf(connector);
   expect(db.stats().endpoints[0]?.address).toBe(address);
