@@ -13,9 +13,11 @@ import { BOOKMARK_HEADER } from "../../integrations/requests/bookmark-carrier.ts
 import { safeHeaders } from "./access/headers.ts";
 import { checkOptions } from "./check-options.ts";
 import { EventHub } from "./events/hub.ts";
+import { BodyMemory } from "./limits/body-memory.ts";
 import { RateLimit } from "./limits/rate-limit.ts";
 import { resolveLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
+import { printableError } from "./printable-error.ts";
 import { Refusal, toProblem } from "./refusal.ts";
 import { createIsolate } from "./session-reset/isolate.ts";
 import { addDashboard } from "./routes/dashboard.ts";
@@ -30,7 +32,6 @@ import { addStatements } from "./routes/statements.ts";
 import { addTransaction } from "./routes/transaction.ts";
 import { addSql } from "./sql/route.ts";
 import { ArrayCatalog } from "../../shared/api-format/array-types.ts";
-import { printableError } from "./printable-error.ts";
 
 /**
  * Creates the HTTP API for a client, as a Hono app. Mount it with `app.route("/db", holdfastApp(db, …))`, or serve it
@@ -48,6 +49,7 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
     limits,
     hub: new EventHub(db),
     rateLimit: new RateLimit(limits),
+    bodyMemory: new BodyMemory(limits.maxBodyMemoryBytes),
     isolate: createIsolate(),
     catalog: new ArrayCatalog(),
     report,

@@ -10,6 +10,7 @@ import type { Holdfast } from "../../../mod.ts";
 import type { Isolate } from "./session-reset/isolate.ts";
 import type { Caller } from "./access/scope.ts";
 import type { EventHub } from "./events/hub.ts";
+import type { BodyMemory } from "./limits/body-memory.ts";
 import type { RateLimit } from "./limits/rate-limit.ts";
 import type { HttpApiLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
@@ -22,6 +23,7 @@ export interface HttpApi {
   readonly limits: HttpApiLimits;
   readonly hub: EventHub;
   readonly rateLimit: RateLimit;
+  readonly bodyMemory: BodyMemory;
   readonly isolate: Isolate;
   readonly catalog: ArrayCatalog;
   /** Receives internal errors, whose details are hidden from callers. */

@@ -10,6 +10,7 @@ import type { Caller } from "./access/scope.ts";
 import { admit } from "./access/admit.ts";
 import type { HttpApi, RouteApp, RouteContext } from "./http-api.ts";
 import { readJson } from "./limits/body.ts";
+import { BodyReservation } from "./limits/body-memory.ts";
 import type { Slot } from "./limits/concurrency.ts";
 import { isNodeServerRequest } from "./node-server.ts";
 import { Refusal } from "./refusal.ts";
@@ -26,6 +27,8 @@ export interface RouteRequest<B> {
    * handler returns.
    */
   readonly slot: Slot | undefined;
+  /** The memory of `body`. It is released when the handler returns, so work that uses the body later has to retain it. */
+  readonly reservation: BodyReservation;
 }
 
 /** The caller of a public route. */
@@ -63,19 +66,22 @@ export function serve<B = undefined>(
     // Only routes that run statements need a slot, so operators can still reach an overloaded HTTP API.
     const runsStatements = scope === "read" || scope === "write";
     const slot = runsStatements ? api.rateLimit.acquireRequestSlot(Date.now()) : undefined;
+    const reservation = new BodyReservation(api.bodyMemory);
     try {
       const given = body === undefined
         ? undefined
-        : checked(body, await readJson(c.req.raw, api.limits, isNodeServerRequest(c)));
-      return await handle({ c, caller, body: given as B, slot });
+        : checked(body, await readJson(c.req.raw, api.limits, reservation, isNodeServerRequest(c)));
+      return await handle({ c, caller, body: given as B, slot, reservation });
     } finally {
       slot?.release();
+      reservation.release();
     }
   });
 }
 
 /** Validates input against a schema. Throws a `Refusal` that lists every problem. */
 export function checked<T>(schema: z.ZodType<T>, given: unknown): T {
+  refuseManyFields(given);
   const { success, data, error } = schema.safeParse(given ?? {});
   if (success) return data;
   const problems = error.issues.map(({ path, message }) => ({ path: path.join("."), message }));
@@ -84,6 +90,26 @@ export function checked<T>(schema: z.ZodType<T>, given: unknown): T {
   throw new Refusal("MALFORMED", `The request is invalid${where}: ${first?.message}`, {
     problems,
   });
+}
+
+/**
+ * The most fields and list items outside `params` (our choice). A batch of 1,000 statements has up to 4,000. zod makes a
+ * record of some 500 bytes for each invalid one, and has no limit on their number.
+ */
+const MAX_FIELDS = 10_000;
+
+function refuseManyFields(given: unknown): void {
+  const values = [given];
+  for (const value of values) {
+    if (typeof value !== "object" || value === null) continue;
+    const keys = Array.isArray(value) ? value.keys() : Object.keys(value);
+    for (const key of keys) {
+      if (key === "params" || values.push(value[key as keyof object]) <= MAX_FIELDS) continue;
+      const message =
+        `The body has more than ${MAX_FIELDS} fields and list items outside "params": send fewer statements or options`;
+      throw new Refusal("MALFORMED", message);
+    }
+  }
 }
 
 /** The method name in generated clients: `"post"`, `"/endpoints/{id}/isolate"` → `"postEndpointsIdIsolate"`. */

@@ -28,11 +28,29 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Parses a request body. Every number that a double would change is an `ExactNumber`. */
+/** RFC 8259, section 6. */
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
+
+/**
+ * Parses a request body. Every number that a double would change is an `ExactNumber`.
+ *
+ * The text is parsed only once, because two copies of a megabyte of small objects can fill a Worker's heap. Such a number
+ * is parsed as `[1e999,"digits"]`: no other `Infinity` is left, and an array is valid exactly where a number is.
+ */
 export function parseExactly(text: string): unknown {
-  const value: unknown = JSON.parse(text);
-  const mayDiffer = typeof value === "number" || MAY_LOSE_PRECISION.test(text);
-  return mayDiffer ? withExactNumbers(value, text, () => true) : value;
+  if (!MAY_LOSE_PRECISION.test(text) && !/^-?\d/.test(text)) return JSON.parse(text);
+  const marked = replaceInexact(text, (token) => NUMBER.test(token) ? `[1e999,"${token}"]` : token);
+  const root: Holder = { value: JSON.parse(marked) };
+  const holders = marked.length === text.length ? [] : [root];
+  for (let holder = holders.pop(); holder !== undefined; holder = holders.pop()) {
+    for (const key of Array.isArray(holder) ? holder.keys() : Object.keys(holder)) {
+      const one = holder[key];
+      if (Array.isArray(one) && one[0] === Infinity) {
+        holder[key] = new ExactNumber(stripZeroFraction(String(one[1])));
+      } else if (typeof one === "object" && one !== null) holders.push(one as Holder);
+    }
+  }
+  return root["value"];
 }
 
 const sources = new WeakMap<object, string>();
@@ -47,7 +65,7 @@ export function parseDocument(text: string): unknown {
     if (!MAY_LOSE_PRECISION.test(text)) return value;
     sources.set(value, text);
   }
-  return holdsLargeNumber(value, 0) ? withExactNumbers(value, text, isInteger) : value;
+  return holdsLargeNumber(value, 0) ? withExactIntegers(value, text) : value;
 }
 
 /** The text of an object or array from `parseDocument`, if it may have long numbers. The text has the digits of fractions too. */
@@ -55,21 +73,22 @@ export function sourceOf(document: object): string | undefined {
   return sources.get(document);
 }
 
-/**
- * Replaces, in the `value` of `text`, the numbers that have changed and that `isKept` accepts. It parses the text again
- * with those in quotes. A reviver would get their digits too, but takes twice as long.
- */
-function withExactNumbers(
-  value: unknown,
-  text: string,
-  isKept: (token: string) => boolean,
-): unknown {
+/** Replaces the numbers that a double would change. */
+function replaceInexact(text: string, replace: (token: string) => string): string {
   let isInString = false;
-  const quoted = text.replace(TOKENS, (token) => {
+  return text.replace(TOKENS, (token) => {
     if (token === '"') isInString = !isInString;
-    else if (!isInString && !roundTrips(token) && isKept(token)) return `"${token}"`;
+    else if (!isInString && !roundTrips(token)) return replace(token);
     return token;
   });
+}
+
+/**
+ * Replaces, in the `value` of `text`, the integers that have changed. It parses the text again with those in quotes. A
+ * reviver would get their digits too, but takes twice as long.
+ */
+function withExactIntegers(value: unknown, text: string): unknown {
+  const quoted = replaceInexact(text, (token) => isInteger(token) ? `"${token}"` : token);
   if (quoted.length === text.length) return value;
   const root: Holder = { value };
   // Iterative, because `JSON.parse` takes any depth.

@@ -8,6 +8,11 @@
 export interface HttpApiLimits {
   /** The maximum size of a request body. */
   readonly maxBodyBytes: number;
+  /**
+   * The most memory that the bodies of all running requests take, per process, estimated before they are parsed. A body
+   * that takes at most 64 KiB, or that is the only larger one, is always accepted.
+   */
+  readonly maxBodyMemoryBytes?: number;
   /** The timeout for receiving the whole request body. */
   readonly bodyTimeoutMs: number;
   /** The maximum nesting depth of arrays and objects in a request body. */
@@ -56,6 +61,7 @@ export interface LimitRow {
 /** The default of every limit, and the source of that default. */
 export const LIMIT_TABLE: Readonly<Record<keyof HttpApiLimits, LimitRow>> = {
   maxBodyBytes: { default: 1_048_576, source: "nginx, `client_max_body_size`" },
+  maxBodyMemoryBytes: { default: 50_331_648, source: "ours" },
   bodyTimeoutMs: { default: 10_000, source: "ours" },
   maxDepth: { default: 64, source: ".NET, `JsonReaderOptions.MaxDepth`" },
   maxParams: { default: 65_535, source: "PostgreSQL's protocol: a count of 16 bits" },
@@ -73,9 +79,9 @@ export const LIMIT_TABLE: Readonly<Record<keyof HttpApiLimits, LimitRow>> = {
 const MAX_TIMER_MS = 2_147_483_647;
 
 /** Fills in the defaults of the limits that are not set. */
-export function resolveLimits(given: Partial<HttpApiLimits> = {}): HttpApiLimits {
+export function resolveLimits(given: Partial<HttpApiLimits> = {}): Required<HttpApiLimits> {
   const defaults = Object.entries(LIMIT_TABLE).map(([name, row]) => [name, row.default]);
   const overrides = Object.entries(given).filter(([, value]) => value !== undefined)
     .map(([name, value]) => [name, name.endsWith("Ms") ? Math.min(value, MAX_TIMER_MS) : value]);
-  return Object.fromEntries([...defaults, ...overrides]) as unknown as HttpApiLimits; // `defaults` has every key
+  return Object.fromEntries([...defaults, ...overrides]) as unknown as Required<HttpApiLimits>; // `defaults` has every key
 }

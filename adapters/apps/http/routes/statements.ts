@@ -57,7 +57,7 @@ async function handleStatement(
   refuseUnlisted(api, caller, [call.body]);
   const session = await openSession(api, c);
   const run = { api, caller, session, values: formatOf(call.body) };
-  const body = { ...call.body, ...(await readParameters(run, [call.body]))[0] };
+  const body = { ...call.body, ...(await readParameters(run, [call.body], call.reservation))[0] };
   const options = optionsOf(body, api.limits.timeoutMs);
   const whole = (own: HttpApi) =>
     withBookmark(c, session, runOne({ ...run, api: own }, body, options, method));

@@ -31,7 +31,7 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
       schema: transactionResultSchema,
     },
     refusals: [409, 503, 504],
-  }, async ({ c, caller, body, slot }) => {
+  }, async ({ c, caller, body, slot, reservation }) => {
     const { limits } = api;
     const { statements, typed: _, timeoutMs = limits.timeoutMs, ...options } = body;
     if (body.readOnly !== true && !hasScope(caller, "write")) {
@@ -44,7 +44,8 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
     const session = await openSession(api, c);
     const terms = { ...options, timeoutMs: Math.min(timeoutMs, limits.timeoutMs) };
     const run = { api, caller, session, values: formatOf(body) };
-    const running = runAll(run, await readParameters(run, statements), terms, body.readOnly);
+    const read = await readParameters(run, statements, reservation);
+    const running = runAll(run, read, terms, body.readOnly);
     return jsonResponse(api, { c, slot }, await withBookmark(c, session, running));
   });
 }

@@ -4,6 +4,9 @@
  * @module
  */
 
+import type { Timer } from "../../../../src/ports/runtime.ts";
+import { PLATFORM_CLOCK } from "../../../shared/web/wait.ts";
+
 /** Sends a chunk. Resolves when the chunk has been read, and rejects if the caller has disconnected. */
 export type Push = (chunk: Uint8Array) => Promise<void>;
 
@@ -13,6 +16,10 @@ export interface BodyProducer {
   write(push: Push, disconnected: AbortSignal): Promise<void>;
   /** Returns the last chunk to send if `write` fails after the response has started. */
   errorChunk(error: unknown): string;
+  /** The body is aborted after this time. Otherwise a caller that stops reading would keep the producer in memory. */
+  readonly timeoutMs: number;
+  /** Called once, when the body has been read, has failed or was aborted. */
+  onEnd(): void;
 }
 
 /**
@@ -22,7 +29,15 @@ export interface BodyProducer {
  * connection, whereas `waitUntil` would keep the cursor open. workerd notices a disconnect at the next write.
  */
 export function openBody(producer: BodyProducer): Promise<ReadableStream<Uint8Array>> {
-  const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
+  let timer: Timer | undefined;
+  const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>({
+    start(controller) {
+      timer = PLATFORM_CLOCK.after(
+        producer.timeoutMs,
+        () => controller.error(new Error("The client did not read the response in time")),
+      );
+    },
+  });
   const writer = writable.getWriter();
   const encoder = new TextEncoder();
   const disconnected = new AbortController();
@@ -44,6 +59,9 @@ export function openBody(producer: BodyProducer): Promise<ReadableStream<Uint8Ar
       await writer.close();
     };
     // Writing or closing fails if the caller has disconnected, and then the error cannot be delivered.
-    end().catch(() => {});
+    end().catch(() => {}).finally(() => {
+      timer?.cancel();
+      producer.onEnd();
+    });
   });
 }

@@ -36,7 +36,7 @@ const MAX_HELD_BYTES = 33_554_432;
 
 /** Responds with NDJSON. A failure before the first line produces an ordinary error response. */
 export async function ndjsonResponse(
-  { c, slot: handlerSlot }: RouteRequest<QueryBody>,
+  { c, slot: handlerSlot, reservation }: RouteRequest<QueryBody>,
   query: NdjsonQuery,
 ): Promise<Response> {
   const { api } = query, sources = rowSourcesOf(query);
@@ -65,7 +65,15 @@ export async function ndjsonResponse(
     );
     await pushWhole(await query.whole({ ...api, limits: { ...limits, maxResultBytes } }), push);
   };
-  const readable = await openBody({ write, errorChunk });
+  // The statement's parameters stay in memory until the stream has ended.
+  reservation.retain();
+  const readable = await openBody({
+    write,
+    errorChunk,
+    // By then the statement has ended, and the caller has had time to read why.
+    timeoutMs: api.limits.streamMs + api.limits.timeoutMs,
+    onEnd: () => reservation.release(),
+  });
   return c.body(readable, 200, { "Content-Type": TYPE, "X-Accel-Buffering": "no" });
 }
 

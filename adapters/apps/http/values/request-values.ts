@@ -9,6 +9,8 @@ import { JSON_FORMAT } from "../../../shared/api-format/json-format.ts";
 import { readTyped, TYPED_FORMAT } from "../../../shared/api-format/typed-format.ts";
 import type { QueryBody, StatementBody } from "../../../shared/api-format/statement.ts";
 import type { HttpApi } from "../http-api.ts";
+import type { BodyReservation } from "../limits/body-memory.ts";
+import { measureJson } from "../limits/measure-json.ts";
 import { Refusal } from "../refusal.ts";
 import { readMysqlParameters } from "./mysql-parameters.ts";
 
@@ -43,6 +45,7 @@ export function formatOf(
 export async function readParameters(
   run: RequestValues,
   statements: readonly StatementBody[],
+  reservation: BodyReservation,
 ): Promise<readonly StatementBody[]> {
   if (run.values === JSON_FORMAT && run.api.db.dialect === "mysql") {
     return await readMysqlParameters(
@@ -51,10 +54,28 @@ export async function readParameters(
     );
   }
   if (run.values !== TYPED_FORMAT) return statements;
+  reservation.add(bytesOfDocuments(statements.flatMap(({ params = [] }) => params)));
   return statements.map(({ statement, params = [] }) => ({
     statement,
     params: params.map(typedValue),
   }));
+}
+
+/** A `Date` takes about 100 bytes, which is up to this many times the estimate for its string. */
+const DATE_FACTOR = 4;
+
+/** The memory of the JSON that `readTyped` parses. In the body it is a string, and was measured as one. */
+function bytesOfDocuments(params: readonly unknown[]): number {
+  let bytes = 0;
+  for (const param of params) {
+    if (!Array.isArray(param)) continue;
+    const [kind, content, , elements] = param as unknown[];
+    if (kind === "column" && Array.isArray(content)) bytes += bytesOfDocuments(content);
+    else if (kind === "array" && typeof content === "string") {
+      bytes += measureJson(content, Infinity).bytes * (elements === "dates" ? DATE_FACTOR : 1);
+    }
+  }
+  return bytes;
 }
 
 /** The results with what `holdfast/remote` needs to decode them. */

@@ -24,7 +24,13 @@ describe.skipIf(missing)(`the HTTP API in workerd ${missing ?? ""}`, () => {
         COPY: cluster.replicas[0]?.url() ?? "",
         EDGE: {
           tokens: made.entries.map(({ name, hash, scopes }) => ({ name, hash, scopes })),
-          limits: { maxEventLines: 2, maxConcurrent: 20, timeoutMs: 3_000, bodyTimeoutMs: 1_000 },
+          limits: {
+            maxEventLines: 2,
+            maxConcurrent: 20,
+            timeoutMs: 3_000,
+            bodyTimeoutMs: 1_000,
+            maxBodyMemoryBytes: 500_000,
+          },
         },
       },
     });
@@ -109,6 +115,19 @@ describe.skipIf(missing)(`the HTTP API in workerd ${missing ?? ""}`, () => {
     await until(isLetIn("/db/events", {}), { what: "a slot for another event stream" });
     const one = { method: "POST", body: JSON.stringify({ statement: "select 1" }) };
     await until(isLetIn("/db/query", one), { what: "a slot for another statement" });
+    workerd.takeLogs();
+  });
+
+  test("a large body is refused while another's stream is open, and served after that caller has disconnected", async () => {
+    const params = ["x".repeat(200_000)], large = { statement: "select length(?)", params };
+    const stream = await workerd.fetch("/db/query", {
+      method: "POST",
+      headers: { authorization: `Bearer ${tokens.read}`, accept: "application/x-ndjson" },
+      body: JSON.stringify({ statement: "select ?::text, generate_series(1, 100000)", params }),
+    });
+    expect((await send("/query", large)).body.error).toMatchObject({ code: "TOO_MANY" });
+    await stream.body?.cancel();
+    await until(async () => (await send("/query", large)).status === 200, { what: "its memory" });
     workerd.takeLogs();
   });
 
