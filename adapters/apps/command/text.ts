@@ -32,13 +32,18 @@ export interface TableCell {
 
 /** Formats a table. Each column is as wide as its widest cell, and lines are truncated at the terminal's width. */
 export function table(rows: readonly (readonly TableCell[])[], terminal: Terminal): string {
-  const safe = rows.map((row) => row.map((cell) => ({ ...cell, text: escapeControls(cell.text) })));
+  const safe = rows.map((row) => row.map((cell) => ({ ...cell, text: cellText(cell.text) })));
   const columns = Math.max(0, ...rows.map(({ length }) => length));
   const widths = Array.from(
     { length: columns },
     (_, at) => safe.reduce((most, row) => Math.max(most, row[at]?.text.length ?? 0), 0),
   );
   return safe.map((row) => lineOf(row, widths, terminal)).join("\n");
+}
+
+/** Line breaks and tabs are common in a column's values, so they get their short escapes. */
+function cellText(text: string): string {
+  return escapeControls(text.replaceAll("\n", "\\n").replaceAll("\t", "\\t"));
 }
 
 const GAP = "  ";

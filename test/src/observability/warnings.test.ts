@@ -6,7 +6,12 @@ import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import { CONTROLS, PRINTABLE } from "../../support/controls.ts";
 
 test("a warning escapes the control characters of an endpoint's id and of a server's message", async () => {
-  const refusal = { origin: "server", phase: "connecting", code: "28P01" } as const;
+  const refusal = {
+    origin: "server",
+    phase: "connecting",
+    code: "28P01",
+    connection: "broken",
+  } as const;
   const connect = () => Promise.reject(new Failure({ ...refusal, message: CONTROLS }));
   const warning = Promise.withResolvers<string>();
   await using db = createHoldfastOn({ ...webRuntime, warn: warning.resolve }, {

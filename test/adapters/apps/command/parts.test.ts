@@ -60,8 +60,10 @@ describe("table()", () => {
 
 test("escapeControls() escapes control characters and bidirectional marks, and keeps letters", () => {
   expect(escapeControls("a\x1b[2J\u009b31m\u202eb\r\nc\tä漢")).toBe(
-    "a\\u001b[2J\\u009b31m\\u202eb\\u000d\\nc\\tä漢",
+    "a\\u001b[2J\\u009b31m\\u202eb\\u000d\\u000ac\\u0009ä漢",
   );
+  const terminal = { width: Infinity, height: 24, hasColours: false };
+  expect(table([[{ text: "a\nb\t\x1b" }]], terminal)).toBe("a\\nb\\t\\u001b");
 });
 
 describe("planOf()", () => {

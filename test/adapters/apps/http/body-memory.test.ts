@@ -60,9 +60,10 @@ describe.skipIf(missing)(`the memory of request bodies ${missing ?? ""}`, () => 
   /** An upload without a length that has sent most of a large body, and waits. */
   async function stalledUpload(api: HttpApiFixture) {
     const stalled = Promise.withResolvers<ReadableStreamDefaultController<Uint8Array>>();
-    const chunks = [new TextEncoder().encode(JSON.stringify(LARGE).slice(0, -1))];
+    const bytes = new TextEncoder().encode(JSON.stringify(LARGE).slice(0, -1));
     const body = new ReadableStream<Uint8Array>({
-      pull: (to) => chunks.length > 0 ? to.enqueue(chunks.pop()) : stalled.resolve(to),
+      start: (to) => to.enqueue(bytes),
+      pull: stalled.resolve,
     }, { highWaterMark: 0 });
     return { response: post(api, body), upload: await stalled.promise };
   }
@@ -80,8 +81,8 @@ describe.skipIf(missing)(`the memory of request bodies ${missing ?? ""}`, () => 
       ] as const
     ) {
       const { status, headers, body: { error } } = await api.request(`POST ${path}`, body);
-      expect([status, headers.get("retry-after")], path).toEqual([429, "1"]);
-      expect(error, path).toMatchObject(REFUSAL);
+      expect([path, status, headers.get("retry-after")]).toEqual([path, 429, "1"]);
+      expect(error).toMatchObject(REFUSAL);
       expect(error?.message).toContain("(maxBodyMemoryBytes): try again");
     }
     expect((await api.request("POST /query", { statement: "select 1" })).status).toBe(200);

@@ -2,9 +2,9 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { measureJson } from "../../../../adapters/apps/http/limits/measure-json.ts";
 
-test("nothing inside a string counts as structure, and everything after it does", () => {
+test("nothing inside a string counts as structure, and everything after it does", async () => {
   const unit = fc.constantFrom('"', "\\", "[", "{", ",", ":", "x");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 80, size: "max" }), (text) => {
       const json = JSON.stringify([text, [[]]]);
       const plain = `["${"x".repeat(json.length - 9)}",[[]]]`;

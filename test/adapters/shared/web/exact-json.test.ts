@@ -63,7 +63,7 @@ test("parseExactly() accepts and rejects the same input as JSON.parse, with the 
   );
   expect(() => parseExactly("[9007199254740993")).toThrow(SyntaxError);
   for (const text of ["[09007199254740993]", "[1e999.5]", "[1-2e999]", "{ 1e999:1}", "[.1e999]"]) {
-    expect(() => parseExactly(text), text).toThrow(SyntaxError);
+    expect(() => parseExactly(text)).toThrow(SyntaxError);
   }
   expect(JSON.stringify(parseExactly('[1e999,"1"]'))).toBe('[1e999,"1"]');
   expect(parseExactly("1e999")).toEqual(new ExactNumber("1e999"));
