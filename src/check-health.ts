@@ -120,14 +120,16 @@ function answerOf(client: ClientState, task: Task, keep: KeepAlive): Promise<unk
  * what a server does after a failover, and knows nothing against one that died while it was isolated.
  */
 function isUncheckedSinceChange(
-  { sharedState, topology: { decision } }: ClientState,
+  { sharedState, endpoints, topology: { decision } }: ClientState,
   { connector, member, roleCheck, shared: { changes: [last], downSince } }: EndpointState,
 ): boolean {
   if (connector.scalesToZero === true || member.draining || downSince !== undefined) return false;
   const takenAt = sharedState?.cached?.takenAt ?? NaN;
   const isAfterRelease = last?.change === "released" && roleCheck.checkedAt < takenAt - last.agoMs;
-  const isAfterFailover = decision !== undefined && decision.reason !== "found" &&
-    roleCheck.checkedAt < decision.at;
+  // A primary that the store's clients have only found may be new to this one.
+  const isNewPrimary = decision?.reason !== "found" ||
+    endpoints.get(decision.id)?.member.said?.report.role === "replica";
+  const isAfterFailover = isNewPrimary && roleCheck.checkedAt < (decision?.at ?? -Infinity);
   return isAfterRelease || isAfterFailover;
 }
 

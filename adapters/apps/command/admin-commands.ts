@@ -10,7 +10,7 @@ import type { Subcommand } from "./args.ts";
 import type { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT, type ExitCode, usageError } from "./exit-code.ts";
 import { milliseconds, type StatsResponse } from "./status-table.ts";
-import { print, printDiagnostic, promptYesNo } from "./terminal.ts";
+import { print, printDiagnostic, printJson, promptYesNo } from "./terminal.ts";
 import { escapeControls } from "./text.ts";
 
 /** Takes an endpoint out of rotation (`isolate`), or puts it back (`release`). */
@@ -24,7 +24,7 @@ export async function isolateOrRelease(
   });
   // The route guarantees this type.
   const body = await response.json() as IsolationResult & { readonly endpoint: EndpointStats };
-  if (json) print(JSON.stringify(body));
+  if (json) printJson(body);
   else if (name === "release") {
     const state = body.endpoint.health === "down"
       ? ", but it does not answer"
@@ -37,7 +37,7 @@ export async function isolateOrRelease(
     );
   }
   if (name === "isolate" && body.endpoint.role === "primary") {
-    printDiagnostic(`${escapeControls(id)} is the primary: writes fail until it is released`);
+    printDiagnostic(`${id} is the primary: writes fail until it is released`);
   }
   return EXIT.success;
 }
@@ -57,13 +57,13 @@ export async function failOver(
   const stats = await (await api.request("/stats")).json() as StatsResponse; // the route guarantees this type
   const from = given ?? rivalOf(stats, to) ?? primaryOf(stats);
   if (from === to) {
-    throw new CommandError(EXIT.failure, `${escapeControls(to)} is already the primary`);
+    throw new CommandError(EXIT.failure, `${to} is already the primary`);
   }
   for (const id of [from, to]) requireEndpoint(stats, id);
   if (!isConfirmed) {
     const preview = await api.request(`/failover?${new URLSearchParams({ from, to })}`);
     const { obstacle, steps, risks } = await preview.json() as FailoverPreview; // the route guarantees this type
-    if (obstacle !== undefined) throw new CommandError(EXIT.failure, escapeControls(obstacle));
+    if (obstacle !== undefined) throw new CommandError(EXIT.failure, obstacle);
     const lines = [...steps.map((step, index) => `${index + 1}. ${step}`), ...risks];
     printDiagnostic(lines.map(escapeControls).join("\n"));
     if (!(await promptYesNo("Continue?"))) {
@@ -77,7 +77,7 @@ export async function failOver(
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
   const report = await response.json() as FailoverReport; // the route guarantees this type
-  if (json) print(JSON.stringify(report));
+  if (json) printJson(report);
   else print(reportOf(report));
   return EXIT.success;
 }
@@ -94,10 +94,10 @@ function primaryOf({ primary, endpoints }: StatsResponse): string {
 
 function requireEndpoint({ endpoints }: StatsResponse, id: string): void {
   if (endpoints.some((endpoint) => endpoint.id === id)) return;
-  const known = endpoints.map((endpoint) => escapeControls(endpoint.id)).join(", ");
+  const known = endpoints.map((endpoint) => endpoint.id).join(", ");
   throw new CommandError(
     EXIT.failure,
-    `There is no endpoint "${escapeControls(id)}". Endpoints: ${known}`,
+    `There is no endpoint "${id}". Endpoints: ${known}`,
   );
 }
 

@@ -4,6 +4,10 @@
  * @module
  */
 
+import { escapeControls } from "../../../src/model/escape-controls.ts";
+
+export { escapeControls };
+
 /** An ANSI text colour or intensity. */
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow";
 
@@ -18,18 +22,6 @@ export interface Terminal {
   readonly hasColours: boolean;
 }
 
-/**
- * Escapes control characters and bidirectional marks, so that untrusted text (a column value, an endpoint's name)
- * cannot manipulate the terminal.
- */
-export function escapeControls(text: string): string {
-  return text.replaceAll(/\p{Cc}|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu, (character) => {
-    if (character === "\n") return "\\n";
-    if (character === "\t") return "\\t";
-    return `\\u${(character.codePointAt(0) ?? 0).toString(16).padStart(4, "0")}`;
-  });
-}
-
 /** A table cell with its style. */
 export interface TableCell {
   readonly text: string;
@@ -40,13 +32,18 @@ export interface TableCell {
 
 /** Formats a table. Each column is as wide as its widest cell, and lines are truncated at the terminal's width. */
 export function table(rows: readonly (readonly TableCell[])[], terminal: Terminal): string {
-  const safe = rows.map((row) => row.map((cell) => ({ ...cell, text: escapeControls(cell.text) })));
+  const safe = rows.map((row) => row.map((cell) => ({ ...cell, text: cellText(cell.text) })));
   const columns = Math.max(0, ...rows.map(({ length }) => length));
   const widths = Array.from(
     { length: columns },
     (_, at) => safe.reduce((most, row) => Math.max(most, row[at]?.text.length ?? 0), 0),
   );
   return safe.map((row) => lineOf(row, widths, terminal)).join("\n");
+}
+
+/** Line breaks and tabs are common in a column's values, so they get their short escapes. */
+function cellText(text: string): string {
+  return escapeControls(text.replaceAll("\n", "\\n").replaceAll("\t", "\\t"));
 }
 
 const GAP = "  ";

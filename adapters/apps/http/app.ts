@@ -13,9 +13,11 @@ import { BOOKMARK_HEADER } from "../../integrations/requests/bookmark-carrier.ts
 import { safeHeaders } from "./access/headers.ts";
 import { checkOptions } from "./check-options.ts";
 import { EventHub } from "./events/hub.ts";
+import { BodyMemory } from "./limits/body-memory.ts";
 import { RateLimit } from "./limits/rate-limit.ts";
 import { resolveLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
+import { printableError } from "./printable-error.ts";
 import { Refusal, toProblem } from "./refusal.ts";
 import { createIsolate } from "./session-reset/isolate.ts";
 import { addDashboard } from "./routes/dashboard.ts";
@@ -47,6 +49,7 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
     limits,
     hub: new EventHub(db),
     rateLimit: new RateLimit(limits),
+    bodyMemory: new BodyMemory(limits.maxBodyMemoryBytes),
     isolate: createIsolate(),
     catalog: new ArrayCatalog(),
     report,
@@ -91,5 +94,5 @@ function errorResponse(error: unknown, report: (error: unknown) => void): Respon
 
 function toConsole(error: unknown): void {
   const log: Pick<Console, "error"> = console;
-  log.error(error);
+  log.error(printableError(error));
 }
