@@ -11,7 +11,7 @@ import type { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT, type ExitCode, usageError } from "./exit-code.ts";
 import { milliseconds, type StatsResponse } from "./status-table.ts";
 import { print, printDiagnostic, printJson, promptYesNo } from "./terminal.ts";
-import { escapeControls } from "./text.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
 
 /** Takes an endpoint out of rotation (`isolate`), or puts it back (`release`). */
 export async function isolateOrRelease(
@@ -64,8 +64,8 @@ export async function failOver(
     const preview = await api.request(`/failover?${new URLSearchParams({ from, to })}`);
     const { obstacle, steps, risks } = await preview.json() as FailoverPreview; // the route guarantees this type
     if (obstacle !== undefined) throw new CommandError(EXIT.failure, obstacle);
-    const lines = [...steps.map((step, index) => `${index + 1}. ${step}`), ...risks];
-    printDiagnostic(lines.map(escapeControls).join("\n"));
+    for (const [index, step] of steps.entries()) printDiagnostic(`${index + 1}. ${step}`);
+    for (const risk of risks) printDiagnostic(risk);
     if (!(await promptYesNo("Continue?"))) {
       printDiagnostic("Failover cancelled");
       return EXIT.failure;

@@ -14,14 +14,8 @@ import {
   serversOf,
   sourceOf,
 } from "../../shared/api-format/servers.ts";
-import {
-  type Colour,
-  colourise,
-  escapeControls,
-  table,
-  type TableCell,
-  type Terminal,
-} from "./text.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
+import { type Colour, colourise, table, type TableCell, type Terminal } from "./text.ts";
 
 /** The body of `GET /stats`. The type is approximate: JSON omits `undefined` fields, and sends `Infinity` as `null`. */
 export type StatsResponse = Stats & { readonly at?: number };

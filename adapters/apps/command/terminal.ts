@@ -9,7 +9,8 @@ import process from "node:process";
 import { createInterface } from "node:readline/promises";
 import { EnvFiles } from "./env-files.ts";
 import { usageError } from "./exit-code.ts";
-import { escapeControls, type Terminal } from "./text.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
+import type { Terminal } from "./text.ts";
 
 /** Prints a result to stdout. */
 export function print(text: string): void {

@@ -6,8 +6,6 @@
 
 import { escapeControls } from "../../../src/model/escape-controls.ts";
 
-export { escapeControls };
-
 /** An ANSI text colour or intensity. */
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow";
 

@@ -14,7 +14,8 @@ import { CommandError, EXIT, type ExitCode } from "./exit-code.ts";
 import { readEvents, type ServerSentEvent } from "./server-sent-events.ts";
 import { type StatsResponse, statusText } from "./status-table.ts";
 import { currentTerminal, isTerminal, print, printDiagnostic } from "./terminal.ts";
-import { colourise, escapeControls, truncate } from "./text.ts";
+import { escapeControls } from "../../../src/model/escape-controls.ts";
+import { colourise, truncate } from "./text.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
 
 /** The pause between reconnects doubles up to the limit, and half of it is jitter (our choice). */

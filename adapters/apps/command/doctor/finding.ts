@@ -4,7 +4,7 @@
  * @module
  */
 
-import { escapeControls } from "../text.ts";
+import { escapeControls } from "../../../../src/model/escape-controls.ts";
 import type { DatabasePlatform } from "./database-platform.ts";
 import {
   type FindingCode,

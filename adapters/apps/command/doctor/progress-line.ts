@@ -5,7 +5,8 @@
  */
 
 import process from "node:process";
-import { escapeControls, truncate } from "../text.ts";
+import { escapeControls } from "../../../../src/model/escape-controls.ts";
+import { truncate } from "../text.ts";
 
 /** The delay before the indicator appears. Most runs finish sooner. */
 const SHOW_AFTER_MS = 1_000;
