@@ -128,7 +128,7 @@ function isUncheckedSinceChange(
   const isAfterRelease = last?.change === "released" && roleCheck.checkedAt < takenAt - last.agoMs;
   // A primary that the store's clients have only found may be new to this one.
   const isNewPrimary = decision?.reason !== "found" ||
-    endpoints.get(decision.id)?.member.said?.report.role === "replica";
+    endpoints.get(decision.id)?.member.said?.report.role !== "primary";
   const isAfterFailover = isNewPrimary && roleCheck.checkedAt < (decision?.at ?? -Infinity);
   return isAfterRelease || isAfterFailover;
 }

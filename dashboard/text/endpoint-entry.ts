@@ -43,7 +43,7 @@ function stateIn(event: EndpointEvent): string | undefined {
 
 /** The endpoint's row has the advice. */
 const RETURNS: Readonly<Record<ReturnState, EntryContent>> = {
-  stillPrimary: { tone: "down", text: "runs as a second primary, and gets no calls" },
+  stillPrimary: { tone: "warning", text: "still runs as a primary, and gets no calls" },
   following: { tone: "neutral", text: "does not follow the primary yet", isDetail: true },
   diverged: { tone: "warning", text: "does not follow the primary, and needs a repair" },
   foreign: { tone: "neutral", text: "answers, but is of another database", isDetail: true },

@@ -6,6 +6,7 @@
  */
 
 import { findHoldfastError } from "../errors.ts";
+import { escapeControls } from "../model/escape-controls.ts";
 import { quietly } from "../model/quietly.ts";
 import type { Runtime } from "../ports/runtime.ts";
 
@@ -50,7 +51,7 @@ export function logError(
   if (counts.size === MAX_COUNTED && count === 1) counts.clear();
   failures.set(source, counts.set(text, count));
   if (!Number.isInteger(Math.log10(count))) return;
-  warn?.(`holdfast: ${name} failed${count > 1 ? ` ${count} times` : ""}: ${text}`);
+  warn?.(escapeControls(`holdfast: ${name} failed${count > 1 ? ` ${count} times` : ""}: ${text}`));
 }
 
 /**

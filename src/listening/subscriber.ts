@@ -88,13 +88,9 @@ export class Subscriber {
     try {
       if (this.state !== "ended") await call();
     } catch (error) {
+      const name = `a callback of listen(${JSON.stringify(this.channel)})`;
       if (this.#options.onError) this.#passToOnError(error);
-      else {logError(
-          this.#warn,
-          `a callback of listen(${JSON.stringify(this.channel)})`,
-          this,
-          error,
-        );}
+      else logError(this.#warn, name, this, error);
     }
   }
 

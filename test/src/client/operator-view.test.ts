@@ -293,8 +293,8 @@ describe("a figure of a health check", () => {
   const figuresOf = (db: Holdfast) => db.stats().endpoints[1]?.lagMs;
 
   test("is unknown once no check has renewed it", async () => {
-    const { clock, isolate } = sharedStage({ persistentIO: false });
-    const db = isolate();
+    const stage = sharedStage({ persistentIO: false }), { clock } = stage;
+    const db = stage.isolate();
     for (let i = 0; i < 2; i++) await clock.runUntil(checkHealth(db, "statistics", () => {}));
     expect(figuresOf(db)).toBe(0);
     await clock.advance(31_000);

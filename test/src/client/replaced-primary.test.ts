@@ -5,7 +5,7 @@ import { checkHealth } from "../../../src/check-health.ts";
 import { failoverMethod } from "../../../src/operator-abilities.ts";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
-import { createHoldfast, type EndpointStats, type Holdfast, type Stats } from "../../../mod.ts";
+import { createHoldfast, type Holdfast, type Stats } from "../../../mod.ts";
 import { type ClusterNode, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster();

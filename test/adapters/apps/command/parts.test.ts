@@ -4,9 +4,8 @@ import {
   readEvents,
   type ServerSentEvent,
 } from "../../../../adapters/apps/command/server-sent-events.ts";
-import { escapeControls, table } from "../../../../adapters/apps/command/text.ts";
-import type { EndpointStats } from "../../../../mod.ts";
-import { fullStats } from "../../telemetry/full-stats.ts";
+import { table } from "../../../../adapters/apps/command/text.ts";
+import { escapeControls } from "../../../../src/model/escape-controls.ts";
 
 /** The frames of a text that comes in pieces. */
 async function framesIn(pieces: readonly Uint8Array[]): Promise<readonly ServerSentEvent[]> {

@@ -129,7 +129,7 @@ describe("the event log", () => {
       at: 0,
     } as const;
     expect(visibleTexts(after([{ ...returned, state: "stillPrimary" }])))
-      .toEqual(["a runs as a second primary, and gets no calls"]);
+      .toEqual(["a still runs as a primary, and gets no calls"]);
   });
 
   test("keeps 200 entries of 1,000 events", () => {

@@ -243,6 +243,8 @@ describe.skipIf(missing !== undefined)(`a failover in the dashboard ${missing ??
 
       await Promise.all([s.db2.promote(), s.db3.promote()]);
       for (const one of [page, phone]) await alertOf(one, "secondPrimary").waitFor();
+      const advice = page.locator(".advice", { hasText: "reports itself as the primary" });
+      expect(await advice.innerText()).toContain("only after a new base backup");
       await save(page, `two-promoted-${name}`);
     },
   );
