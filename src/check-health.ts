@@ -173,6 +173,9 @@ async function check(
     noteOperatorCheck(client, one);
     const needsLag = question !== "readiness" && lacksRecentLag(client, one);
     await (needsLag ? requestLag(scope, one) : requestVitals(scope, one));
+    // No call and no other process would confirm the failure.
+    const isUnconfirmed = one.circuit.phase === "isolated" && one.health.state === "suspect";
+    if (isUnconfirmed && question !== "readiness") await checkUntilSure(scope, one);
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.
       await query(scope, { text: "select 1", params: [], onPrimary: true }).then(

@@ -9,9 +9,11 @@ import type { ClientState, EndpointState } from "./client/client-state.ts";
 import { inCallerScope } from "./client/open-scope.ts";
 import { endpointOf } from "./dispatch/find-endpoint.ts";
 import { canRunClusterPlan } from "./failover/switchover.ts";
+import { receivedBy } from "./health/stopped-receiving.ts";
 import type { Holdfast } from "./holdfast.ts";
 import { openConnection } from "./pool/open-connection.ts";
 import { strongShareOf } from "./sharing/broadcast-command.ts";
+import { HEADER_BYTES } from "./topology/rules/primary-contest.ts";
 
 /**
  * What holdfast can do to the servers. `cluster`: fence, promote and repoint them. `promotion`: only promote the replica.
@@ -42,6 +44,16 @@ async function canPromote(client: ClientState, { connector }: EndpointState): Pr
     connection.destroy();
     return connection.promote !== undefined;
   }).catch(() => true);
+}
+
+/** The replica that had received the most WAL at its last check, if that is more than `id` had. */
+export function replicaAheadOf(db: Holdfast, id: string): string | undefined {
+  const client = clientOf(db);
+  const own = receivedBy(endpointOf(client, id).member);
+  const [first] = client.topology.members
+    .filter((one) => one.role === "replica" && !one.absence && receivedBy(one) > own + HEADER_BYTES)
+    .toSorted((one, other) => receivedBy(other) - receivedBy(one));
+  return own > 0 ? first?.endpoint.id : undefined;
 }
 
 /** Whether `db.command()` reaches other processes. */

@@ -110,7 +110,9 @@ function withRole(
 /** That a barred server answers again is no recovery: it gets no calls. */
 function unlessBarred(entry: EventLogEntry, barred: readonly string[]): EventLogEntry {
   const isBarredReturn = entry.topic === "recovery" && barred.includes(entry.endpoint ?? "");
-  return isBarredReturn ? { ...entry, tone: "neutral", isDetail: true } : entry;
+  return isBarredReturn
+    ? { ...entry, tone: "neutral", text: "answers again, but gets no calls", isDetail: true }
+    : entry;
 }
 
 /** Forgets what holds for one process or isolate only. */

@@ -122,7 +122,7 @@ function describeCircuit(
   if (to === "halfOpen") {
     return {
       tone: "neutral",
-      text: "has a half-open circuit and receives trial calls",
+      text: "has a half-open circuit",
       isDetail: true,
     };
   }

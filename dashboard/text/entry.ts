@@ -47,9 +47,12 @@ function describeEvent(
         ? {
           tone: "warning",
           text:
-            `Only ${event.healthy} of ${event.total} endpoints are healthy: ejections are ignored`,
+            `Too few endpoints are healthy (${event.healthy} of ${event.total}): ejections are ignored`,
         }
-        : { tone: "ok", text: `${event.healthy} of ${event.total} endpoints are healthy again` };
+        : {
+          tone: "ok",
+          text: `Enough endpoints are healthy again (${event.healthy} of ${event.total})`,
+        };
     case "store":
       return event.phase === "lost"
         ? {

@@ -51,9 +51,12 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
       const text = `Logins fail at ${list(refusing.map(({ id }) => id))}`;
       return { tone: "down", text, impact };
     }
+    const isIsolated = endpoints.some(({ id, circuit }) =>
+      id === primary && circuit === "isolated"
+    );
     const text = primary === undefined
       ? "There is no primary"
-      : `The primary, ${primary}, is unavailable`;
+      : `The primary, ${primary}, is ${isIsolated ? "isolated" : "unavailable"}`;
     return { tone: "down", text, impact };
   }
   // A host that is not in use matters only if it fails.

@@ -7,6 +7,7 @@
 import type { JSX } from "preact";
 import {
   changesOf,
+  completeForMs,
   type DescribedChange,
   serversOf,
 } from "../../adapters/shared/api-format/servers.ts";
@@ -64,6 +65,7 @@ export function History({ stats, at }: { stats: Stats; at: number }): JSX.Elemen
           server={server}
           changes={changes.filter(({ endpoint }) => endpoint === server.id)}
           spanMs={spanMs}
+          keptMs={completeForMs(changes)}
           unreadMs={stats.sharing?.state === "fresh" ? 0 : stats.sharing?.ageMs ?? spanMs}
         />
       ))}
@@ -77,19 +79,19 @@ interface StripProps {
   readonly server: EndpointStats;
   readonly changes: readonly DescribedChange[];
   readonly spanMs: number;
+  /** The time for which the store has kept every change. */
+  readonly keptMs: number;
   /** For how long the store could not be read. */
   readonly unreadMs: number;
 }
 
 /** Green, with a bar for each outage, isolation and time as outdated or foreign, and a mark for a promotion. Grey where nothing is known. */
-function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
+function Strip({ server, changes, spanMs, keptMs, unreadMs }: StripProps): JSX.Element {
   const { tone, label } = statusOf(server);
   const percent = (ms: number): string => `${100 * ms / spanMs}%`;
   const bar = (kind: string, agoMs: number, lastedMs: number) => (
     <i class={kind} style={{ right: percent(agoMs - lastedMs), width: percent(lastedMs) }} />
   );
-  // If the oldest change ends a state, the store has dropped the beginning of that state.
-  const oldest = changes.findLast(({ change }) => change !== "primary");
   return (
     <>
       <p class="bar">
@@ -99,7 +101,7 @@ function Strip({ server, changes, spanMs, unreadMs }: StripProps): JSX.Element {
         </span>
       </p>
       <div class="strip">
-        {oldest && TONES[oldest.change] === "ok" && bar("unknown", spanMs, spanMs - oldest.agoMs)}
+        {keptMs < spanMs && bar("unknown", spanMs, spanMs - keptMs)}
         {BAR_TONES.flatMap((barTone) =>
           changes.filter(({ change }) => TONES[change] === barTone)
             .map(({ agoMs, lastedMs }) => bar(barTone, agoMs, lastedMs))

@@ -31,7 +31,7 @@ export function Sidebar(
           "Processes": `about ${sharing.fleet}`,
           "Health checks run by": PROBERS[sharing.prober],
           "Out of rotation in all processes": list(sharing.out),
-          "Down, but kept in rotation": list(sharing.held),
+          "Down, with no server to replace it": list(sharing.held),
         },
       }}
     />

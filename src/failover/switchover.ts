@@ -73,8 +73,19 @@ export async function changePrimary(
     return mayRepoint ? { ...await changeCluster(change), isChoice: true } : await choose(change);
   }
   if (hasClusterPlan) return await changeCluster(change);
+  await refuseOutdatedReplica(change);
   const isChoice = arePrimaries(client, from, to) && mayChoose(change);
   return { ...await switchRoles(change, isChoice && !isNewer(to, from)), isChoice };
+}
+
+/** Such a replica cannot catch up, and its promotion would lose all writes of a primary that is running. */
+async function refuseOutdatedReplica({ scope, from, to }: Change): Promise<void> {
+  if (to.member.role !== "outdated" || to.member.said?.report.role !== "replica") return;
+  if ((await requestCheck(scope, from)).report?.role !== "primary") return;
+  throw new FailoverError(
+    `Endpoint "${to.id}" is outdated, and lacks writes of "${from.id}": make it follow "${from.id}" first. Roles are unchanged`,
+    { endpoint: to.id },
+  );
 }
 
 /** Changes the servers too, as far as the rights allow. */

@@ -104,7 +104,9 @@ export function refusalOf(error: LastError | undefined): string | undefined {
 export function failureOf(endpoint: HealthEndpoint): string | undefined {
   if (endpoint.health.failures === 0) return undefined;
   const code = codeOf(endpoint.lastError);
-  return code === undefined ? "it does not answer" : `connections fail (${code})`;
+  return code === undefined || code === "SILENT"
+    ? "it does not answer"
+    : `connections fail (${code})`;
 }
 
 /** The error to report for several endpoints: a wrong configuration comes first. */

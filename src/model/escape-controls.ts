@@ -10,7 +10,8 @@
  */
 export function escapeControls(text: string): string {
   return text.replace(
-    /[\p{Cc}\p{Bidi_C}\u2028\u2029]/gu,
+    // The first class has what is not printable below U+00A0. A Unicode property would be slow to parse.
+    /[^ -~\u00a0-\uffff]|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 }

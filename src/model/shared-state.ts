@@ -61,6 +61,9 @@ export interface LagFigure extends Omit<LagReport, "agoMs"> {
   readonly at: number;
 }
 
+/** The most changes of state that are kept. With them a small fleet's state still fits one read unit of Deno KV, 4 KiB. */
+export const MAX_CHANGES = 32;
+
 /** A change of a server's state, as the store has recorded it. */
 export interface StateChange {
   /**

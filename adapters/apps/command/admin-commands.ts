@@ -60,12 +60,14 @@ export async function failOver(
     throw new CommandError(EXIT.failure, `${to} is already the primary`);
   }
   for (const id of [from, to]) requireEndpoint(stats, id);
+  const preview = await api.request(`/failover?${new URLSearchParams({ from, to })}`);
+  const { obstacle, steps, risks, isLossless } = await preview.json() as FailoverPreview; // the route guarantees this type
+  if (obstacle !== undefined) throw new CommandError(EXIT.failure, obstacle);
+  const numbered = steps.map((step, index) => `${index + 1}. ${step}`);
+  // With --yes, a script's log still has what may have been lost.
+  const lines = isConfirmed ? (isLossless || json ? [] : risks) : [...numbered, ...risks];
+  for (const line of lines) printDiagnostic(line);
   if (!isConfirmed) {
-    const preview = await api.request(`/failover?${new URLSearchParams({ from, to })}`);
-    const { obstacle, steps, risks } = await preview.json() as FailoverPreview; // the route guarantees this type
-    if (obstacle !== undefined) throw new CommandError(EXIT.failure, obstacle);
-    for (const [index, step] of steps.entries()) printDiagnostic(`${index + 1}. ${step}`);
-    for (const risk of risks) printDiagnostic(risk);
     if (!(await promptYesNo("Continue?"))) {
       printDiagnostic("Failover cancelled");
       return EXIT.failure;

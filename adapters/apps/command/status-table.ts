@@ -9,6 +9,7 @@ import { replacedPrimaryAdvice } from "../../../src/model/replaced-primary.ts";
 import {
   changesOf,
   disputedServers,
+  isBarred,
   isOwnStateOnly,
   roleOf,
   serversOf,
@@ -166,7 +167,7 @@ function lagOf(endpoint: EndpointStats): string {
 /** The label in the STATE column. If several labels apply, the most important wins. */
 function stateOf(endpoint: EndpointStats): { readonly label: string; readonly colour: Colour } {
   if (endpoint.disputed) return { label: "disputed", colour: "red" };
-  if (endpoint.role === "outdated" || endpoint.role === "foreign") {
+  if (isBarred(endpoint.role) && endpoint.health !== "down") {
     return { label: endpoint.role, colour: "red" };
   }
   if (endpoint.circuit === "isolated") return { label: "isolated", colour: "yellow" };

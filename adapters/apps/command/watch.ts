@@ -45,13 +45,15 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
   const query = isScreen ? "stats=1000&renews=true" : "stats=60000";
   let lastEventId = "";
   let failures = 0;
-  for (let isFirst = true; !stop.signal.aborted; isFirst = false) {
+  let hasConnected = false;
+  while (!stop.signal.aborted) {
     const openedAt = Date.now();
     try {
       const response = await api.request(`/events?${query}`, {
         headers: lastEventId === "" ? {} : { "last-event-id": lastEventId },
         signal: stop.signal,
       });
+      hasConnected = true;
       for await (const frame of readEvents(response.body ?? new ReadableStream())) {
         lastEventId = frame.id || lastEventId;
         failures = 0;
@@ -61,7 +63,7 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
       if (isScreen && Date.now() - openedAt > BACKOFF.maxMs) continue;
     } catch (error) {
       if (stop.signal.aborted) break;
-      if (isFirst || (error instanceof CommandError && error.exitCode === EXIT.failure)) {
+      if (!hasConnected || (error instanceof CommandError && error.exitCode === EXIT.failure)) {
         throw error;
       }
     }

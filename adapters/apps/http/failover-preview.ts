@@ -6,7 +6,11 @@
  */
 
 import type { EndpointStats, Holdfast, Stats } from "../../../mod.ts";
-import { type FailoverMethod, failoverMethod } from "../../../src/operator-abilities.ts";
+import {
+  type FailoverMethod,
+  failoverMethod,
+  replicaAheadOf,
+} from "../../../src/operator-abilities.ts";
 import type { FailoverPreview } from "../../shared/api-format/operator.ts";
 import { elapsed } from "../../shared/api-format/servers.ts";
 
@@ -17,13 +21,28 @@ export async function previewFailover(
   from: EndpointStats,
   to: EndpointStats,
 ): Promise<FailoverPreview> {
-  const obstacle = obstacleOf(to);
-  if (obstacle !== undefined) return { obstacle, steps: [], risks: [], isLossless: false };
   const method = await failoverMethod(db, from.id, to.id);
+  const isLeftBehind = to.role === "outdated" && method !== "choice";
+  const obstacle = obstacleOf(to) ??
+    (isLeftBehind && from.health !== "down"
+      ? `${to.id} is outdated, and lacks writes of ${from.id}. Make it follow ${from.id} first.`
+      : undefined);
+  if (obstacle !== undefined) return { obstacle, steps: [], risks: [], isLossless: false };
   const others = stats.endpoints.filter((one) =>
     one !== from && one !== to && one.role === "replica" && one.access === "readWrite"
   );
-  return describeFailover(method, from, to, others.map(({ id }) => id));
+  const preview = describeFailover(method, from, to, others.map(({ id }) => id));
+  // While the primary writes, the replicas' positions are of different moments.
+  const ahead = from.health === "down" && method !== "choice"
+    ? replicaAheadOf(db, to.id)
+    : undefined;
+  const warnings = [
+    ...isLeftBehind ? [`${to.id} is outdated: all writes since the last failover are lost.`] : [],
+    ...ahead === undefined
+      ? []
+      : [`${ahead} has changes that ${to.id} lacks. Promote ${ahead} to keep them.`],
+  ];
+  return { ...preview, risks: [...warnings, ...preview.risks] };
 }
 
 function obstacleOf(to: EndpointStats): string | undefined {
@@ -62,8 +81,9 @@ export function describeFailover(
           `${next} is promoted, and gets the waiting writes.`,
           barOld,
         ], [
-          `Writes that ${old} has sent to no replica are lost.${lagSentence(to)}`,
-          "With synchronous replication no acknowledged write is lost.",
+          `Writes that ${old} has sent to no replica are lost, unless replication is synchronous.${
+            lagSentence(to)
+          }`,
         ]);
       }
       return {
@@ -106,5 +126,5 @@ function lagSentence(
   const stopped = replicationStopped ? ", and has stopped replicating" : "";
   return lagMs < 1_000 && !replicationStopped
     ? ` ${id} was up to date when last measured.`
-    : ` ${id} is ${elapsed(lagMs)} behind${stopped}.`;
+    : ` ${id} is at most ${elapsed(lagMs)} behind${stopped}.`;
 }

@@ -7,6 +7,7 @@
 import type { EndpointStats, StateChange, Stats } from "../../../mod.ts";
 import { declaredId, hostNameOf } from "../../../src/model/endpoint.ts";
 import { isBarred } from "../../../src/model/role-event.ts";
+import { MAX_CHANGES } from "../../../src/model/shared-state.ts";
 import { elapsed } from "../../../src/time/elapsed.ts";
 
 export { elapsed, isBarred };
@@ -77,6 +78,15 @@ export function changesOf(stats: Stats): readonly DescribedChange[] {
     recorded.find((one) => isOfState(one, { endpoint: id, change: "down" }))?.change === "back"
   );
   return [...downAgain.map(({ id }) => ({ ...UNRECORDED_OUTAGE, endpoint: id })), ...recorded];
+}
+
+/**
+ * For how long the history lacks no change; `Infinity`: the store has dropped none. A full record drops the oldest change
+ * of any server, unless its state has not ended.
+ */
+export function completeForMs(changes: readonly DescribedChange[]): number {
+  if (changes.length < MAX_CHANGES) return Infinity;
+  return changes.findLast(({ agoMs, lastedMs }) => lastedMs !== agoMs)?.agoMs ?? Infinity;
 }
 
 const UNRECORDED_OUTAGE = {

@@ -103,8 +103,8 @@ const HEALTH_PHRASES: Readonly<Record<EventOfType<"health">["to"], string>> = {
 
 const RETURNED_PHRASES: Readonly<Record<EventOfType<"returned">["state"], string>> = {
   stillPrimary: "is back and reports itself as the primary",
-  following: "is back as a replica",
-  diverged: "is back as a replica that has diverged",
+  following: "does not follow the primary yet",
+  diverged: "does not follow the primary",
   foreign: "is another database",
   takenBack: "gets traffic again",
 };

@@ -7,17 +7,11 @@
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { type BarReason, isBar, isForPrimary } from "../../model/decision.ts";
-import type { EndpointReport } from "../../model/shared-state.ts";
+import { type EndpointReport, MAX_CHANGES } from "../../model/shared-state.ts";
 import type { ClusterEvent } from "./event.ts";
 import { findDown } from "./evidence.ts";
 import { digest } from "../../model/digest.ts";
-import {
-  AT_ONCE_MS,
-  type Cluster,
-  MAX_CHANGES,
-  type SharedEndpoint,
-  type StoredChange,
-} from "./state.ts";
+import { AT_ONCE_MS, type Cluster, type SharedEndpoint, type StoredChange } from "./state.ts";
 
 /**
  * Two failures this far apart, without an answer to any process in between, are an outage. By default every process
@@ -200,7 +194,7 @@ function whyRejoined(
   generation: number | undefined,
   step: Step,
 ): string | undefined {
-  if (isForPrimary(endpoint.decision)) return "it is the primary";
+  if (isForPrimary(endpoint.decision)) return "it was chosen as the primary";
   const reported = reportOn(endpoint, step)?.role?.role;
   if (!reported || endpoint.outdatedAt !== undefined || step.event.type !== "report") {
     return undefined;

@@ -19,6 +19,7 @@ import {
   type EndpointSnapshot,
   type FollowedTimeline,
   type LagReport,
+  MAX_CHANGES,
   type Report,
   type RoleClaim,
   type SentAlert,
@@ -41,7 +42,7 @@ import {
   REQUIRED,
   type Schema,
 } from "./read-json.ts";
-import { MAX_ALERTS, MAX_CHANGES, MAX_ENDPOINTS, MAX_REASON_LENGTH } from "./state.ts";
+import { MAX_ALERTS, MAX_ENDPOINTS, MAX_REASON_LENGTH } from "./state.ts";
 
 /** Every format version that this code can read counts as the present one. */
 export function readFormat(value: unknown): number | undefined {

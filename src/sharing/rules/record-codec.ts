@@ -6,13 +6,8 @@
  * @module
  */
 
-import {
-  type Cluster,
-  MAX_ALERTS,
-  MAX_CHANGES,
-  type StoredAlert,
-  type StoredChange,
-} from "./state.ts";
+import { type Cluster, MAX_ALERTS, type StoredAlert, type StoredChange } from "./state.ts";
+import { MAX_CHANGES } from "../../model/shared-state.ts";
 
 const CHANGE = /^@(down|back|primary|isolated|released) (\w+) (-?\d+) (.*)$/;
 const ALERT = /^@(firing|resolved) (\w+) (-?\d+) (\d+) (.*)$/;

@@ -38,8 +38,6 @@ export const MAX_ACCUSERS = 128;
 export const MAX_ACCUSERS_IN_ALL = 224;
 /** The most reporters that are stored by name, the latest ones. */
 export const MAX_REPORTERS = 32;
-/** The most changes of state that are kept. With them a small fleet's state still fits one read unit of Deno KV, 4 KiB. */
-export const MAX_CHANGES = 32;
 /** The most alerts whose last claim is kept. An alert counts once for each sink. */
 export const MAX_ALERTS = 100;
 /** A longer id is invalid. */

@@ -117,15 +117,15 @@ function statusOf(
     return { state: "following", because };
   }
   const about = `${timeline} ${epoch}`;
+  const lacks = lacksPrimaryWrites(timeline, epoch);
   const isLate = before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS;
   // A replica that has diverged keeps that status as long as both timelines are the same.
   if (before?.about === about || (isLate && hasDiverged(context, now))) {
-    return { state: "diverged", because: explainDiverged(timeline, epoch), about };
+    return { state: "diverged", because: explainDiverged(lacks), about };
   }
   return {
     state: "following",
-    because: `${lacksPrimaryWrites(timeline, epoch)}. ` +
-      "If that lasts, point its primary_conninfo at the primary, and see its log",
+    because: `${lacks}. If that lasts, point its primary_conninfo at the primary, and see its log`,
   };
 }
 
@@ -262,11 +262,7 @@ function transactions(count: number): string {
   return `${count} transaction${count === 1 ? "" : "s"}`;
 }
 
-function explainDiverged(timeline: number, epoch: number): string {
-  return `${
-    lacksPrimaryWrites(timeline, epoch)
-  }. Point its primary_conninfo at the primary. If its log then says ` +
-    `"forked off", it has rows that no other server has, and serves them to every client: stop it, ${
-      rewindAdvice("the primary")
-    }`;
+function explainDiverged(lacks: string): string {
+  return `${lacks}. Point its primary_conninfo at the primary. If its log then says "forked off", it has rows that the ` +
+    `primary lacks: save what is needed of them, stop it, ${rewindAdvice("the primary")}`;
 }

@@ -65,7 +65,7 @@ export function addFailover(app: RouteApp, api: HttpApi): void {
     path: "/failover",
     scope: "admin",
     summary: "What a failover would do",
-    description: "Checks both servers, and changes nothing.",
+    description: "Checks all servers, and changes nothing.",
     query: previewQuerySchema,
     response: {
       description: "The steps and the risks, or what to do first",
@@ -74,7 +74,7 @@ export function addFailover(app: RouteApp, api: HttpApi): void {
     refusals: [400, 404],
   }, async ({ c }) => {
     const { from, to } = checked(previewQuerySchema, c.req.query());
-    const stats = await checkedStats(db, c, [from, to]);
+    const stats = await checkedStats(db, c, db.stats().endpoints.map(({ id }) => id));
     return c.json(await previewFailover(db, stats, endpointIn(stats, from), endpointIn(stats, to)));
   });
   serve<FailoverBody>(app, api, {

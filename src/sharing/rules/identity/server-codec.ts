@@ -9,7 +9,7 @@
 
 import { decisionIds, isDecisionId, withDecisions } from "../decision-codec.ts";
 import { isRecordId, recordIds, recordsIn } from "../record-codec.ts";
-import type { KnownServer } from "../../../model/shared-state.ts";
+import { type KnownServer, MAX_CHANGES } from "../../../model/shared-state.ts";
 import {
   field,
   type Fields,
@@ -27,7 +27,6 @@ import {
   type Cluster,
   MAX_ALERTS,
   MAX_ASSIGNMENTS,
-  MAX_CHANGES,
   MAX_ENDPOINTS,
   MAX_SERVERS,
   type StoredServer,

@@ -10,6 +10,7 @@ import {
   type Cluster,
   failoverGrants,
   startCluster,
+  startProxy,
   until,
   whyNoCluster,
 } from "../../../support/cluster/mod.ts";
@@ -226,6 +227,22 @@ describe.skipIf(missing)(`npx holdfast over a real cluster ${missing ?? ""}`, ()
     expect([nobody.code, nobody.stderr]).toEqual([1, expect.stringContaining("404: ")]);
   });
 
+  test("watch reconnects when its first stream breaks", async () => {
+    await using proxy = await startProxy(Number(new URL(place.url).port));
+    const watching = start(["watch"], { ...env, HOLDFAST_URL: proxy.via(`${place.url}/db`) });
+    using child = watching.child;
+    let stderr = "";
+    child.stderr?.on("data", (chunk: Buffer) => stderr += chunk.toString());
+    await until(() => {
+      edge.db.isolate(idOf(2));
+      edge.db.release(idOf(2));
+      return watching.stdout().includes("is isolated");
+    }, { what: "watch to show an event", timeoutMs: 60_000, everyMs: 200 });
+    await proxy.behave({ kind: "refuse" });
+    await until(() => stderr !== "", { what: "watch to notice" });
+    expect(stderr).toContain("was lost: reconnecting");
+  });
+
   test.skipIf(noTerminal)("watch in a terminal redraws within the terminal's width", async () => {
     const watching = startInTerminal(["watch"], env);
     await until(() => watching.stdout().split("ENDPOINT").length > 2, { what: "two drawings" });
@@ -239,7 +256,7 @@ describe.skipIf(missing)(`npx holdfast over a real cluster ${missing ?? ""}`, ()
   test("failover without a terminal or --yes exits with 2 and keeps the primary", async () => {
     const { code, stderr } = await run(["failover", idOf(1)], admin);
     expect([code, stderr]).toEqual([2, expect.stringContaining("pass --yes")]);
-    expect(stderr).toMatch(new RegExp(`${idOf(0)} .*switchover`));
+    expect(stderr).toMatch(new RegExp(`catches up with ${idOf(0)}`));
     expect(edge.db.stats().primary).toBe(idOf(0));
   });
 

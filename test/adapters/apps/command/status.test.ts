@@ -3,6 +3,7 @@ import { isHealthy, statusText } from "../../../../adapters/apps/command/status-
 import { scripted } from "../../../../adapters/connectors/scripted/mod.ts";
 import { holdfastApp } from "../../../../adapters/apps/http/mod.ts";
 import { prometheusText } from "../../../../adapters/telemetry/prometheus/mod.ts";
+import { changesOf, completeForMs } from "../../../../adapters/shared/api-format/servers.ts";
 import { summarise } from "../../../../dashboard/text/summary.ts";
 import { createHoldfast } from "../../../../mod.ts";
 import { fullStats, statsWithChanges } from "../../telemetry/full-stats.ts";
@@ -70,6 +71,26 @@ test("the history of a server reads the same whatever its role is now", async ()
   const historyOf = (text: string) => text.slice(text.indexOf("TIME"));
   expect(historyOf(statusText({ ...stats, endpoints }, PIPE)))
     .toBe(historyOf(statusText(stats, PIPE)));
+});
+
+test("a full history is complete only since its oldest change that the store may drop", async () => {
+  const stats = await statsWithChanges();
+  const historyOf = (count: number) => {
+    const changes = Array.from(
+      { length: count },
+      (_, i) =>
+        i === count - 1
+          ? { endpoint: "b", change: "isolated" as const, agoMs: 900_000, because: "" }
+          : {
+            endpoint: "a",
+            change: i % 2 ? "down" as const : "back" as const,
+            agoMs: (i + 1) * 1_000,
+            because: "",
+          },
+    );
+    return changesOf({ ...stats, sharing: { ...stats.sharing, changes } });
+  };
+  expect([completeForMs(historyOf(31)), completeForMs(historyOf(32))]).toEqual([Infinity, 31_000]);
 });
 
 test("a time as outdated and an outage each end with their own change", async () => {

@@ -19,7 +19,10 @@ test("only a switchover that can fence the primary is lossless", () => {
 test.each([
   [{ lagMs: 0 }, "b was up to date when last measured."],
   [{ lagMs: undefined }, "The lag of b is unknown."],
-  [{ lagMs: 40_000, replicationStopped: true }, "b is 40 s behind, and has stopped replicating."],
+  [
+    { lagMs: 40_000, replicationStopped: true },
+    "b is at most 40 s behind, and has stopped replicating.",
+  ],
 ])("a failover says what the replica lacks: %o", (figures, sentence) => {
   expect(describeFailover("cluster", dead, { id: "b", ...figures }, []).risks[0]).toContain(
     sentence,

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { decodeCluster, encodeCluster } from "../../../../src/sharing/rules/codec.ts";
 import { toCluster } from "../../../../src/sharing/rules/read-state.ts";
-import { MAX_CHANGES } from "../../../../src/sharing/rules/state.ts";
+import { MAX_CHANGES } from "../../../../src/model/shared-state.ts";
 import { outage, Stage, up } from "./stage.ts";
 
 const failed = { silent: true, silentForMs: 0, failure: "connections fail (ECONNREFUSED)" };

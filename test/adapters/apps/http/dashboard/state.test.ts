@@ -152,7 +152,7 @@ describe("the headline", () => {
     });
     expect(summarise(await someStats(["a"]), undefined)).toMatchObject({
       tone: "down",
-      text: "The primary, a, is unavailable",
+      text: "The primary, a, is isolated",
       impact: "Writes are stopped; b can serve reads.",
     });
   });

@@ -151,6 +151,9 @@ describe.skipIf(missing !== undefined)(`a failover in the dashboard ${missing ??
     expect(stdout).toMatch(/^db3: It is a replica of timeline 1, and lacks the writes/m);
     expect(await (await s.one.request("/metrics")).text()).not.toMatch(/^holdfast_\w*lag_seconds/m);
 
+    const refused = await s.one.request("/failover", "POST", { from: "db2", to: "db3" });
+    expect((await refused.json()).error.message).toContain('make it follow "db2" first');
+
     const outdated = "db3 was outdated: not following the primary";
     expect(await historyOf(page, "db3")).toEqual([...before, outdated]);
     const [amber, promotion] = await Promise.all(
@@ -166,6 +169,23 @@ describe.skipIf(missing !== undefined)(`a failover in the dashboard ${missing ??
       outdated,
     ]);
     await save(page, "worker-rejoined");
+  });
+
+  test("the dialog names the replica that has writes which the chosen one lacks", async () => {
+    await using s = await setUp(twoIsolates);
+    const previewOf = async (to: string) =>
+      (await (await s.one.request(`/failover?from=db1&to=${to}`)).json()).risks.join();
+    await s.db2.kill();
+    await s.db1.query("create table only_on_db3 ()");
+    await s.cluster.waitCaughtUp();
+    await s.db1.kill();
+    await s.db2.start();
+    await until(async () => (await previewOf("db2")).includes("db3 has changes that db2 lacks"), {
+      what: "db2 to be back, and behind",
+      timeoutMs: PATIENCE_MS,
+      everyMs: 500,
+    });
+    expect(await previewOf("db3")).not.toContain("has changes that");
   });
 
   test("a process repoints the replicas, and its removal of the old primary ends no alert", async () => {
