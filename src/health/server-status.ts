@@ -139,12 +139,14 @@ function knownLagMs(
 
 /** Whether a replica has not followed a failover. It gets none of the primary's changes, also while it streams from the old one. */
 function isLeftOnOldTimeline(
-  { topology: { decision, epoch } }: HealthClient,
+  { topology: { decision, assignment, epoch } }: HealthClient,
   { member: { role, said: lastReport, absence } }: HealthEndpoint,
   now: number,
 ): boolean {
+  // A new client decides anew for an operator's command.
+  const changedAt = (decision?.reason === "commanded" ? assignment?.at : undefined) ?? decision?.at;
   return role === "outdated" && lastReport?.report.role === "replica" && !absence &&
-    lastReport.report.timeline !== epoch && now - (decision?.at ?? now) >= STOPPED_AFTER_MS;
+    lastReport.report.timeline !== epoch && now - (changedAt ?? now) >= STOPPED_AFTER_MS;
 }
 
 /** Whether this process knows only failures of the endpoint. A database that wakes up may fail at first. */
