@@ -61,12 +61,6 @@ export async function changePrimary(
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
     }
-    if (target.circuit.phase === "isolated") {
-      throw new FailoverError(
-        `Endpoint "${to}" is isolated, and would get no calls as the primary: release it first. Roles are unchanged`,
-        { endpoint: to },
-      );
-    }
     const needed = neededForComparison(client, target, nameInUrl(target));
     if (needed.length > 0) await Promise.all(needed.map((one) => requestCheck(scope, one)));
     refuseOtherDatabase(client, target);

@@ -66,6 +66,14 @@ export async function changePrimary(
   const { client } = scope;
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
   const change = { scope, from, to, terms, isFailback };
+  if (to.circuit.phase === "isolated") {
+    refuseTarget(
+      client,
+      from,
+      to,
+      "is isolated, and would get no calls as the primary: release it first",
+    );
+  }
   const hasClusterPlan = canRunClusterPlan(client, from, to);
   if (isBarred(to.member.role) && await isSolePrimaryOfCluster(change)) {
     // Replicas can only be pointed at a newer timeline of their own cluster.
@@ -73,19 +81,34 @@ export async function changePrimary(
     return mayRepoint ? { ...await changeCluster(change), isChoice: true } : await choose(change);
   }
   if (hasClusterPlan) return await changeCluster(change);
-  await refuseOutdatedReplica(change);
+  // Otherwise nothing is awaited here, so that the caller's next write already waits for the new primary.
+  if (to.member.role === "outdated" && to.member.said?.report.role === "replica") {
+    await refuseOutdatedReplica(change);
+  }
   const isChoice = arePrimaries(client, from, to) && mayChoose(change);
   return { ...await switchRoles(change, isChoice && !isNewer(to, from)), isChoice };
 }
 
 /** Such a replica cannot catch up, and its promotion would lose all writes of a primary that is running. */
 async function refuseOutdatedReplica({ scope, from, to }: Change): Promise<void> {
-  if (to.member.role !== "outdated" || to.member.said?.report.role !== "replica") return;
   if ((await requestCheck(scope, from)).report?.role !== "primary") return;
-  throw new FailoverError(
-    `Endpoint "${to.id}" is outdated, and lacks writes of "${from.id}": make it follow "${from.id}" first. Roles are unchanged`,
-    { endpoint: to.id },
+  refuseTarget(
+    scope.client,
+    from,
+    to,
+    `is outdated, and lacks writes of "${from.id}": make it follow "${from.id}" first`,
   );
+}
+
+function refuseTarget(
+  client: FailoverClient,
+  from: HealthEndpoint,
+  to: HealthEndpoint,
+  because: string,
+): never {
+  const message = `Endpoint "${to.id}" ${because}. Roles are unchanged`;
+  emitFailed(client, from.id, to.id, message);
+  throw new FailoverError(message, { endpoint: to.id });
 }
 
 /** Changes the servers too, as far as the rights allow. */

@@ -69,8 +69,10 @@ function startReporting(meter: Meter): Set<Registration> {
       result.observe(pending, pool.waiting, names);
     };
     removeClosed(registrations);
-    const before = pools;
-    pools = namePools([...new Set([...registrations].map(({ db }) => db))], before);
+    const clients = [...new Set([...registrations].map(({ db }) => db))];
+    // Nothing is known of a client that runs on after its reporting was stopped.
+    const before = pools.filter(({ db }) => clients.includes(db) || isClosed(db));
+    pools = namePools(clients, before);
     for (const one of pools) observe(one, one.endpoint.pool);
     // The SDK goes on exporting the last value of a series that is no longer observed (its `TemporalMetricProcessor`).
     const idByName = new Map(pools.map(({ name, endpoint }) => [name, endpoint.id]));

@@ -56,9 +56,8 @@ describe("meterPools() with several clients", () => {
     stopFirst();
     expect(await byName(recording), "after one stop").toEqual({ [SHOP]: 3 });
     stopSecond();
-    expect(await byName(recording), "after both").toEqual({ [SHOP]: 0 });
-    meterPools(db, recording);
-    expect(await byName(recording), "metered again").toEqual({ [SHOP]: 3 });
+    meterPools(clientOf(at("shop"), 5), recording);
+    expect(await byName(recording), "after both, the name is free").toEqual({ [SHOP]: 5 });
   });
 
   test("a closed client's pool is empty, its name is free, and the other pool keeps its name", async () => {

@@ -1,5 +1,7 @@
 /** `streamResponse` answers only once the database has. */
 
+// Needs its own process: @hono/node-server, in other files, replaces the global `Response`.
+
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { connect } from "../../../../adapters/connectors/postgres/mod.ts";
 import { copyTo } from "../../../../adapters/integrations/copy/mod.ts";
